@@ -4,8 +4,8 @@ import { renderHaproxy } from "../../../core/render/haproxy";
 import type { Machine } from "./machine";
 
 /**
- * Runs `action` while POST requests pass through a real HAProxy, and asserts that connections to the application server
- * were reused and that no request failed. HAProxy itself acts as the backend's second server.
+ * Runs `action` while GET and POST requests pass through a real HAProxy, and asserts that none failed and that
+ * connections to the application server were reused, which only GET does. HAProxy itself acts as the second server.
  *
  * @param address the address of `machine` that the application server's firewall admits
  */
@@ -43,7 +43,10 @@ export async function withPostTraffic(
   await machine.output(`cat >/etc/haproxy/haproxy.cfg <<'END'\n${config}END
 rm -f /run/stop-traffic; mkdir -p /run/haproxy; systemctl restart haproxy`);
   const traffic = machine.output(`until [ -e /run/stop-traffic ]; do
-    curl -s --rate 20/s -m 30 -d body -o /dev/null -w '%{http_code}\\n' 'http://${address}/?[1-20]' || :
+    for options in --get '-d body'; do
+        curl -s --rate 20/s -m 30 $options -o /dev/null -w '%{http_code}\\n' 'http://${address}/?[1-20]' &
+    done
+    wait
 done`);
   try {
     await action();
