@@ -84,17 +84,17 @@ sub receive_pings {
     return ($outcome, @reports);
 }
 
-# Returns a function that counts the ARP requests (RFC 826) from SENDER for ADDRESS since its last call.
+# Returns a function that lists who has sent an ARP request (RFC 826) for the address since its last call.
 sub watch_arp_requests {
-    my ($sender, $address) = map { inet_aton($_) } @_;
+    my $address = inet_aton($_[0]);
     socket(my $socket, $AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK, unpack("S", pack("n", $ETH_P_ARP))) or return;
     return sub {
-        my $count = 0;
+        my %senders;
         for (1 .. 500) {
             sysread($socket, my $packet, 64) or last;
-            $count++ if $packet =~ /\A.{6}\0\x01.{6}\Q$sender\E.{6}\Q$address\E/s;
+            $senders{$1} = 1 if $packet =~ /\A.{6}\0\x01.{6}(.{4}).{6}\Q$address\E/s && $1 ne $address;
         }
-        return $count;
+        return keys %senders;
     };
 }
 

@@ -128,7 +128,7 @@ sub faults_in_report { return { map { $_ => $_[0]{$_} eq "bad" } keys %{ $_[0] }
 #   peers             for each other one: its last report, and the last round in which one came on each path
 #   silent            the addresses that did not answer the last ping, as a set. A load balancer's id is one of its own.
 #   is_cut_off        neither a peer nor a gateway answers, although a gateway used to
-#   is_vip_unclaimed  the gateway finds no holder of the VIP
+#   is_vip_unclaimed  a neighbor finds no holder of the VIP
 #   is_conntrack_full
 sub decide {
     my ($memory, $view) = @_;

@@ -28,7 +28,7 @@ my $BUSY_HAPROXY_FAILURE = 0.1;              # HAProxy gets ten times as long to
 my $SECOND = rounds(1);
 
 my (@targets, %networks, %ports, %backend_lag, $id, $ipv4_gateway, $vip_target, $must_forward);
-my (%checks, %report, $is_report_changed, %peers, %memory, %written, %logged, $count_arp_requests, @arp_rounds);
+my (%checks, %report, $is_report_changed, %peers, %memory, %written, %logged, $list_arp_senders, @arp_requests);
 my ($round, $question, %haproxy_results, @port_probes, %own_port_failures, $is_forwarding, $is_conntrack_full, $is_gateway_known) = (0);
 
 sub add_target {
@@ -119,15 +119,17 @@ sub send_pings {
     send_ping($vip_target, $round, $payload) if $vip_target && $round % 2 == 0 && $payload =~ / vrrp=MASTER/;
 }
 
-# A gateway that keeps asking for the VIP's MAC address shows that no load balancer holds it.
+# A neighbor that keeps asking for the VIP's MAC address shows that no load balancer holds it.
 sub is_vip_unclaimed {
     if (!$memory{is_withdrawn} || !$vip_target) {
-        ($count_arp_requests, @arp_rounds) = ();
+        ($list_arp_senders, @arp_requests) = ();
         return 0;
     }
-    $count_arp_requests //= watch_arp_requests($ipv4_gateway, $vip_target->{source}) or return 0;
-    @arp_rounds = grep { $_ > $round - 10 * $SECOND } @arp_rounds, $count_arp_requests->() ? $round : ();
-    return @arp_rounds >= 3;
+    $list_arp_senders //= watch_arp_requests($vip_target->{source}) or return 0;
+    push @arp_requests, map { +{ sender => $_, round => $round } } $list_arp_senders->();
+    @arp_requests = grep { $_->{round} > $round - 10 * $SECOND } @arp_requests;
+    my %count;
+    return (any { ++$count{ $_->{sender} } >= 3 } @arp_requests) ? 1 : 0;
 }
 
 sub check_networks {

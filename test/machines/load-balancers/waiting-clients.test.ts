@@ -24,7 +24,7 @@ let server: Machine;
 async function bootServer(): Promise<Machine> {
   const machine = await site.boot("app1", ["internal"]);
   await machine.run(`cat >${TICKLE_UNIT_FILE.path}`, TICKLE_UNIT_FILE.text);
-  await machine.run("install -m 755 /dev/stdin /root/status", STATUS_SCRIPT);
+  await machine.run("cat >/root/status && chmod +x /root/status", STATUS_SCRIPT);
   await machine.output(`set -e; ip address add ${nodes[0]!.address}/26 dev eth0; ip route add default via ${vip}
     install -d -o postgres /run/data /run/postgresql; cd /; bin=$(echo /usr/lib/postgresql/*/bin)
     runuser -u postgres -- $bin/initdb --no-sync -A trust /run/data
