@@ -13,7 +13,7 @@ export const subcommand: Subcommand<DeployKeySelection> = {
       .description(
         `Run a command on one application server, in the current release and with the application's user and environment. For example: \`ha-cluster exec -- python3 manage.py shell\`.
 
-Arguments are passed literally; for variables and pipes, use \`sh -c '...'\`. Standard input is forwarded, and the command gets a terminal unless its input or output is redirected. The command is stopped when the SSH connection closes. The server logs the command line, so pass passwords on standard input.`,
+Arguments are passed literally; for variables and pipes, use \`sh -c '...'\`. Standard input is forwarded, and the command gets a terminal unless its input or output is redirected. The command is stopped when the SSH connection closes. The server logs only the program's name, but its process list shows the arguments, so pass passwords on standard input.`,
       )
       .argument("[command...]", "the command and its arguments (default: a shell)")
       .option("--group <name>", "the application server group; required if there are several and --server is not given")

@@ -31,8 +31,7 @@ export function renderDeployKeyFiles(node: PlannedAppServer): ConfigFile[] {
   const { deployKeys, group, runtime, dependencies, exclude, jar } = node;
   if (deployKeys === undefined) return [];
   const lines = Object.entries(deployKeys).map(
-    ([name, line]) =>
-      `restrict,pty,command="exec sudo -n ${REQUEST_SCRIPT} ${name} $PPID \\"$SSH_ORIGINAL_COMMAND\\"" ${stripKeyComment(line)}\n`,
+    ([name, line]) => `restrict,pty,command="exec sudo -n ${REQUEST_SCRIPT} ${name} $PPID" ${stripKeyComment(line)}\n`,
   );
   const settings: DeploySettings = {
     group,
@@ -45,13 +44,14 @@ export function renderDeployKeyFiles(node: PlannedAppServer): ConfigFile[] {
   };
   return [
     ...renderSshdFiles(lines.sort(), ["DisableForwarding yes"]),
-    renderSudoersFile(REQUEST_SCRIPT),
+    renderSudoersFile(REQUEST_SCRIPT, `Defaults:${DEPLOY_USER} env_keep += SSH_ORIGINAL_COMMAND\n`),
     file(DEPLOY_SETTINGS_FILE, `${JSON.stringify(settings, undefined, 2)}\n`),
   ];
 }
 
-function renderSudoersFile(command: string): ConfigFile {
-  return { path: "/etc/sudoers.d/ha-deploy", mode: "0440", text: `${DEPLOY_USER} ALL=(root) NOPASSWD: ${command}\n` };
+function renderSudoersFile(command: string, defaults = ""): ConfigFile {
+  const text = `${defaults}${DEPLOY_USER} ALL=(root) NOPASSWD: ${command}\n`;
+  return { path: "/etc/sudoers.d/ha-deploy", mode: "0440", text };
 }
 
 /** The keepalives end the session of a client that has vanished, which releases its lock. */

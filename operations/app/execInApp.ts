@@ -17,11 +17,13 @@ const OUTDATED_SCRIPTS_MESSAGE = "The scripts on this server are too old for ha-
  * @returns the command's exit code
  */
 export async function execInApp({ servers, sshAccess, jumpHosts }: AppServerAccess, args: string[]): Promise<number> {
+  const words = (args.length > 0 ? args : ["bash"]).map(quoteForShell).join(" ");
+  const operator = toShellWord(getOperatorName());
   const command = [
     `[ -e ${EXEC_SCRIPT} ] || { echo '${OUTDATED_SCRIPTS_MESSAGE}' >&2; exit ${SSH_FAILURE_EXIT_CODE}; };`,
-    // The parent of the login shell is the sshd process of this connection.
-    `exec sudo -n env OPERATOR=${toShellWord(getOperatorName())} ${EXEC_SCRIPT} "$PPID"`,
-    ...(args.length > 0 ? args : ["bash"]).map(quoteForShell),
+    // sudo logs its arguments, but not the environment. The parent of the login shell is this connection's sshd process.
+    `export EXEC_ARGUMENTS="$PPID "${quoteForShell(words)};`,
+    `exec sudo -n -E sh -c 'eval "exec env OPERATOR=${operator} ${EXEC_SCRIPT} $EXEC_ARGUMENTS"'`,
   ];
   // A remote terminal would merge stderr into stdout, and alter redirected data.
   const forceTty = [0, 1, 2].every(isatty);

@@ -157,7 +157,8 @@ function renderIpAllowList({ internal, neighbours }: PlannedAppServer): string {
 
 /**
  * Renders the systemd service that sends the application release to a peer server. The service runs as root, so that it
- * can read a release whoever owns the files. It has no other capability and cannot read the secrets.
+ * can read a release whoever owns the files, and becomes the application's user for the folders that this user can
+ * write to. It cannot read the secrets.
  */
 export function renderReleaseTransferService(script: string): string {
   return `[Unit]
@@ -169,7 +170,7 @@ ExecStart=${script}
 StandardInput=socket
 StandardError=journal
 RuntimeMaxSec=600
-CapabilityBoundingSet=CAP_DAC_READ_SEARCH
+CapabilityBoundingSet=CAP_DAC_READ_SEARCH CAP_SETGID CAP_SETUID
 ${renderSystemdSandbox({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
 `;
 }

@@ -29,7 +29,11 @@ export class DeploySite {
   /** The keys that the next push authorizes. */
   keyNames = ["ann", "ci"];
 
-  constructor(private readonly group: RawStack) {
+  constructor(
+    private readonly group: RawStack,
+    image?: string,
+  ) {
+    this.site.image = image ?? this.site.image;
     for (const name of this.keyNames)
       runSyncOrThrow("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", this.path(name));
   }

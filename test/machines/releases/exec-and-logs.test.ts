@@ -120,6 +120,13 @@ test("exec passes on the environment, literal arguments, the three streams and t
   assert.equal((await runClient(["sh", "-c", "kill $$"])).code, 143);
 });
 
+test("the arguments of exec appear nowhere in the journal", async () => {
+  assert.equal((await runClient(["echo", "confidential"])).stdout, "confidential\n");
+  const journal = await machines[0]!.output("journalctl --sync; journalctl --all -o export");
+  assert.match(journal, /COMMAND=.*exec-over-ssh/);
+  assert.ok(!journal.includes("confidential"));
+});
+
 test("exec does not repeat a command that exits with the code of an SSH failure", async () => {
   assert.deepEqual(await runClient([], "echo once; exit 255"), { code: 255, stdout: "once\n", stderr: "" });
 });

@@ -31,7 +31,7 @@ CURRENT = Path("/srv/app/current").resolve()
 FOLDERS = [Path(line) for line in Path("/etc/ha-cluster/asset-folders").read_text().split()]
 MANIFEST = ".ha-cluster-assets"  # in a release: a line "EXPIRY PATH" for each file that is not its own
 KEEP_SECONDS = 24 * 3600
-APP_UID = pwd.getpwnam("www-data").pw_uid
+APP_USER = pwd.getpwnam("www-data")
 TAR_TYPE = "application/x-tar"
 NOT_AN_ASSET = re.compile(
     r"^\.|^(WEB|META)-INF$|\.(php\d*|phps|pht|phtml|phar)(\.|$)|\.(inc|jsp[fx]?|class|jar|pyc?|e?rb|pl|f?cgi|sh)$",
@@ -58,7 +58,8 @@ def is_read_only_folder(release: Path, folder: Path, *, create: bool = False) ->
                 return False
             (release / part).mkdir()
         status = (release / part).lstat()
-        if not stat.S_ISDIR(status.st_mode) or status.st_uid == APP_UID or status.st_mode & stat.S_IWOTH:
+        write_bits = stat.S_IWOTH | (stat.S_IWGRP if status.st_gid == APP_USER.pw_gid else 0)
+        if not stat.S_ISDIR(status.st_mode) or status.st_uid == APP_USER.pw_uid or status.st_mode & write_bits:
             return False
     return True
 
@@ -70,6 +71,8 @@ def read_manifest(release: Path) -> dict[Path, int]:
 
 
 def list_assets(release: Path) -> Iterator[Asset]:
+    if not is_read_only_folder(release, Path()):
+        return
     expiries = read_manifest(release)
     default_expiry = int(time.time()) + KEEP_SECONDS
     pending = list(FOLDERS)
@@ -190,6 +193,8 @@ def exchange_assets(port: int, previous: list[str]) -> None:
 
 def main() -> None:
     os.umask(0o022)
+    if not is_read_only_folder(CURRENT, Path()):
+        return
     match sys.argv[1:]:
         case ["exchange", port, *previous]:
             exchange_assets(int(port), previous)

@@ -1,6 +1,7 @@
 #!/bin/sh
-# deploy-request.sh DEPLOYER SSHD_PID REQUEST: the forced command of a deploy key, and the only one that its account may
-# run with sudo. DEPLOYER is the key's name. REQUEST is the client's command line, which is untrusted:
+# deploy-request.sh DEPLOYER SSHD_PID [REQUEST]: the forced command of a deploy key, and the only one that its account may
+# run with sudo. DEPLOYER is the key's name. The client's untrusted command line is in SSH_ORIGINAL_COMMAND, because sudo
+# logs arguments. Only the keys that 0.2.0 installed pass it as REQUEST.
 #
 #   settings                  prints the group's deployment settings as JSON
 #   list                      prints the releases; see switch-release.sh
@@ -34,7 +35,7 @@ run_app_command() {
         shift
         set -- "$@" "${argument%.}"
     done
-    logger -t ha-deploy -- "$deployer: exec $*"
+    logger -t ha-deploy -- "$deployer: exec"
     exec env OPERATOR="$deployer" "$HERE/exec-over-ssh.sh" "$sshd_pid" "$@"
 }
 
@@ -55,8 +56,8 @@ print_app_logs() {
     exec "$@"
 }
 
-[ $# -eq 3 ] || refuse_request
-deployer=$1 sshd_pid=$2 request=$3
+[ $# -ge 2 ] || refuse_request
+deployer=$1 sshd_pid=$2 request=${3-${SSH_ORIGINAL_COMMAND-}}
 require_number "$sshd_pid"
 case $request in '' | *[!A-Za-z0-9\ +/=:,._-]*) refuse_request ;; esac
 # shellcheck disable=SC2086 # split into words, which contain no glob characters

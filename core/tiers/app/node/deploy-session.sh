@@ -67,11 +67,7 @@ print_server_status() {
 
 # record_release_origin RELEASE COMMIT: the record is part of the release, so that new servers copy it. Only root can
 # read it, so no web server publishes it.
-record_release_origin() {
-    local record="$APP_ROOT/releases/$1/$RELEASE_ORIGIN_FILE"
-    rm -rf "$record"
-    (umask 077 && echo "$1 $(date -u +%FT%TZ) $2 $deployer" >"$record")
-}
+record_release_origin() { write_release_record "$APP_ROOT/releases/$1" "$RELEASE_ORIGIN_FILE" 0600 "$1 $(date -u +%FT%TZ) $2 $deployer"; }
 
 switch_to_release() {
     # If the group returns to `release`, the stack file's release must be activated even if it was applied before.
@@ -91,7 +87,7 @@ run_session_step() {
     install) install_upload "$2" ;;
     stage)
         require_plain_name "$3"
-        "$HERE/switch-release.sh" --stage "$2"
+        DEPLOYER=$deployer "$HERE/switch-release.sh" --stage "$2"
         record_release_origin "$2" "$3"
         ;;
     migrate) "$HERE/switch-release.sh" --migrate "$2" ;;

@@ -12,6 +12,9 @@
 # bridge-assets.py answers the requests for /assets.
 set -eu
 
+HERE=${0%/*}
+. "$HERE/app-user.sh"
+
 APP_PEERS_FILE=/etc/ha-cluster/neighbours
 APPLIED_RELEASE_FILE=/var/lib/ha-cluster/followed-release
 APP_ROOT=/srv/app
@@ -42,6 +45,19 @@ send_error() {
     exit 0
 }
 
+# Prints the working directory as a tar stream, or kills this script, because a pipeline would hide the failure. The
+# application's user packs what it can write to, and root the rest. head removes the first archive's end marker.
+# shellcheck disable=SC2086 # one word per argument
+pack_release() {
+    local reader=as_app_user
+    # During an upgrade from 0.2.0, this script arrives before the unit that lets it change its user.
+    setpriv --dump | grep -q '^Capability bounding set:.*setuid' || reader=
+    # tar exits with 1 if a file changes while it is read.
+    { find . $APP_WRITABLE -prune -print0 || kill $$; } |
+        { $reader tar -c --blocking-factor=1 --ignore-failed-read --null -T - || [ $? -eq 1 ] || kill $$; } | head -c -1024
+    { find . $APP_WRITABLE -prune -o -print0 || kill $$; } | tar -c --no-recursion --null -T - || kill $$
+}
+
 if [ "${1-}" = hear ]; then
     read_request
     exit 0
@@ -52,8 +68,8 @@ grep -qsxF -e "${REMOTE_ADDR:-nobody}" $APP_PEERS_FILE ||
     send_error '403 Forbidden' "${REMOTE_ADDR:-nobody} is no neighbour of this server ($APP_PEERS_FILE)"
 release=$(readlink -e $APP_ROOT/current) || send_error '503 Service Unavailable' "no release runs here: $APP_ROOT/current leads nowhere"
 [ ! -e /etc/ha-cluster/asset-folders ] || case $request in
-'POST /assets '*) exec python3 "${0%/*}/bridge-assets.py" send ;;
-'POST /assets/fetch '*) exec python3 "${0%/*}/bridge-assets.py" fetch $RELEASE_PORT "$REMOTE_ADDR" ;;
+'POST /assets '*) exec python3 "$HERE/bridge-assets.py" send ;;
+'POST /assets/fetch '*) exec python3 "$HERE/bridge-assets.py" fetch $RELEASE_PORT "$REMOTE_ADDR" ;;
 esac
 [ "${request%% *}" != POST ] || send_error '409 Conflict' 'this server has no asset folders'
 root=$(readlink -e $APP_ROOT)
@@ -69,7 +85,5 @@ cd -P "$release" 2>/dev/null || send_error '409 Conflict' "its release $release 
 [ "$path" != current ] || path=releases/current
 
 send_headers '200 OK' application/gzip "Release: $path" "Told: $(cat $APPLIED_RELEASE_FILE 2>/dev/null || :)"
-# tar fails if gzip fails, or if a file is unreadable or changes while it is read. The end marker is then not sent.
-# Changing files (exit status 1) are expected if the release has writable folders.
-[ "$path" = releases/sample ] || tar -I 'gzip -1' -cf - . || { [ $? -eq 1 ] && [ -e /etc/ha-cluster/writable-folders ]; } || exit 1
+[ "$path" = releases/sample ] || pack_release | gzip -1
 echo '==> end'

@@ -5,7 +5,7 @@ set -eu
 
 BUILD_SCRIPT=/etc/ha-cluster/build # installs `dependencies` and runs `build`; absent if the group has neither key
 BUILD_DIR=$APP_ROOT/.ha-cluster-build # accessible only to root, so the running application cannot alter a build
-BUILD_HOME=/run/app-build # a build's HOME: a bind mount of $BUILD_DIR/home, which keeps the download caches
+BUILD_HOME=/run/app-build # a build's HOME: a bind mount of $BUILD_DIR/home; see prepare_build_home
 BUILD_STATUS_FILE=.ha-cluster-built # in a release: the Debian version that it was built for, or "unfinished"
 WRITABLE_FOLDERS_FILE=/etc/ha-cluster/writable-folders # one path per line, relative to the release
 
@@ -16,24 +16,24 @@ build_release() {
     local release="$APP_ROOT/$1" copy="$BUILD_DIR/release" version started errors
     [ -e $BUILD_SCRIPT ] || return 0
     version=$(setting /etc/os-release VERSION_ID)
-    [ "$(cat "$release/$BUILD_STATUS_FILE" 2>/dev/null)" != "$version" ] || return 0
+    [ "$(read_release_build_status "$release")" != "$version" ] || return 0
     log "release: building $1"
     started=$(uptime_centiseconds)
     discard_release_build
     install -d -m 0700 "$BUILD_DIR"
-    install -d -o www-data -g www-data "$BUILD_DIR/home"
-    cp -a "$release" "$copy"
-    chown -hR www-data:www-data "$copy"
+    prepare_build_home
+    install -d -o www-data -g www-data "$copy"
+    (cd "$copy" && as_app_user find "$release/" -mindepth 1 -maxdepth 1 ! -name '.ha-cluster-*' -exec cp -a -t . {} +) ||
+        fail "cannot copy $1 for its build. Check that www-data can read all of its files, and that the disk is not full."
     write_release_build_status "$release" unfinished
     # The running application takes precedence if CPU or memory is short.
     errors=$(run_release_script $BUILD_SCRIPT "$release" --unit app-build -p CPUWeight=20 -p OOMScoreAdjust=500 \
+        -p Group="$APP_HELPER_GROUP" -p SupplementaryGroups=www-data \
         -p BindPaths="$copy:$release $BUILD_DIR/home:$BUILD_HOME" --setenv HOME=$BUILD_HOME) ||
         fail "the build failed, so $1 was not activated:
 $errors"
-    [ ! -e "$DEPLOY_KEYS_FILE" ] || detach_release_build "$copy"
-    chown -hR root:root "$copy"
+    detach_release_build "$copy"
     write_release_build_status "$copy" "$version"
-    chmod -R u=rwX,go=rX "$copy"
     # Hide the release from other users, because a build may write secrets to its files.
     install -d -g www-data -m 0750 "$copy"
     sync -f "$copy"
@@ -42,21 +42,38 @@ $errors"
     log "release: built $1 ($(seconds_since "$started") s)"
 }
 
-# detach_release_build FOLDER: replaces a finished build with a copy. A deploy key could otherwise keep one of its folders
-# open, and swap in symlinks while root changes owners and modes.
+# Builds share a home folder for the download caches, but code that one build leaves there can run in the next. So the
+# folder is emptied when another deploy key builds, and whenever the group's keys have changed.
+prepare_build_home() {
+    local user
+    user="${DEPLOYER-} $(sha256sum "$DEPLOY_KEYS_FILE" 2>/dev/null || :)"
+    grep -qsxF -e "$user" "$BUILD_DIR/home-user" || rm -rf "${BUILD_DIR:?}/home"
+    printf '%s\n' "$user" >"$BUILD_DIR/home-user"
+    [ -d "$BUILD_DIR/home" ] || install -d -o www-data -g www-data "$BUILD_DIR/home"
+}
+
+# detach_release_build FOLDER: replaces a finished build with a copy that belongs to root. Changing the owner would not
+# be safe, because the build may have passed its open files and folders to another process.
 detach_release_build() {
     local archive="$BUILD_DIR/built.tar"
-    (cd "$1" && setpriv --reuid=www-data --regid=www-data --clear-groups tar -c . 9>&-) >"$archive"
+    (cd "$1" && as_app_user chmod -R u+rwX . && as_app_user tar -c .) >"$archive"
     rm -rf "$1"
     mkdir "$1"
     tar -xf "$archive" --no-same-owner -C "$1"
     rm "$archive"
+    find "$1" ! -type f,d,l -delete
+    chmod -R u=rwX,go=rX "$1"
 }
 
-# write_release_build_status RELEASE_DIR STATUS: removes the old file first, so that root never writes through a symlink.
-write_release_build_status() { rm -rf "${1:?}/$BUILD_STATUS_FILE" && echo "$2" >"$1/$BUILD_STATUS_FILE"; }
+# write_release_record RELEASE_DIR NAME MODE TEXT: replaces one of ha-cluster's own files in a release, even if it is a
+# symlink. A manually installed release that belongs to the application gets no such files.
+write_release_record() { is_app_writable "$1" || { rm -rf "${1:?}/$2" && echo "$4" | install -m "$3" /dev/stdin "$1/$2"; }; }
 
-has_unfinished_release_build() { grep -qsx unfinished "$1/$BUILD_STATUS_FILE"; }
+write_release_build_status() { write_release_record "$1" $BUILD_STATUS_FILE 0644 "$2"; }
+
+read_release_build_status() { is_app_writable "$1" || find "$1/" -maxdepth 1 -name $BUILD_STATUS_FILE -type f -exec cat {} +; }
+
+has_unfinished_release_build() { [ "$(read_release_build_status "$1")" = unfinished ]; }
 
 # Stops an interrupted build, and deletes the temporary copies of the release.
 discard_release_build() {
@@ -78,7 +95,7 @@ prepare_writable_folders() {
     while read -r folder; do
         (
             enter_release_folder "$(readlink -e "$1")" "$folder" "make $folder writable" writable
-            [ "$(stat -c %U .)" = www-data ] || chown -hR www-data:www-data .
+            give_folder_to_app_user
         )
     done <$WRITABLE_FOLDERS_FILE
 }
@@ -92,7 +109,9 @@ enter_release_folder() {
     [ "$2" != . ] || return 0
     for part in $(echo "$2" | tr / ' '); do
         expected=$expected/$part
-        file_exists "./$part" || mkdir -m 0755 "./$part"
+        if ! file_exists "./$part"; then
+            if is_app_writable .; then as_app_user install -d -g www-data "./$part"; else mkdir -m 0755 "./$part"; fi
+        fi
         if ! cd -P "./$part" 2>/dev/null || [ "$PWD" != "$expected" ]; then
             fail "cannot $3: $expected is a symlink or a file. Make it a folder, or change appServers.<name>.$4."
         fi

@@ -10,6 +10,7 @@
 #   NAME_startup_errors  (optional) prints the cause of a failed start, if the last log lines do not show it
 set -eu
 
+. "$HERE/app-user.sh"
 . "$HERE/run-as-app.sh"
 . "$HERE/take-release.sh"
 . "$HERE/follow-release.sh"
@@ -174,9 +175,9 @@ app_services_are_active() { systemctl -q is-active app && { [ ! -e "$STATIC_UNIT
 
 # Whether a restart would leave the number of workers unchanged, given the server's share of database connections.
 app_fits_database_share() {
-    local share lowest highest
-    { read -r share </etc/app/database-share && read -r lowest highest </run/app-workers/share-range; } 2>/dev/null || return 0
-    { [ "$share" -ge "$lowest" ] && [ "$share" -le "$highest" ]; } 2>/dev/null
+    local share range
+    { read -r share </etc/app/database-share && range=$(as_app_user timeout 5 head -c 64 /run/app-workers/share-range); } 2>/dev/null || return 0
+    [ -z "$range" ] || { [ "$share" -ge "${range% *}" ] && [ "$share" -le "${range#* }" ]; } 2>/dev/null
 }
 
 # Stops the HAProxy agent-check service when its installation is rolled back. Load balancers keep the last weight that

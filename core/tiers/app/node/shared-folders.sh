@@ -48,7 +48,7 @@ shared_unapplied_files() {
 list_shared_link_changes() {
     local linked folder
     [ -d "$1" ] && { [ -e $SHARED_FOLDERS_FILE ] || [ -d $SHARED_ORIGINALS ]; } || return 0
-    linked=$(find "$1/" -xdev -lname "$SHARED_MOUNT_POINT/*" ! -path '*[[:space:]]*' -printf '%P %l\n' |
+    linked=$(as_app_user find "$1/" -xdev -lname "$SHARED_MOUNT_POINT/*" ! -path '*[[:space:]]*' -printf '%P %l\n' 2>/dev/null |
         awk -v root=$SHARED_MOUNT_POINT '$2 == root "/" $1 && $1 ~ /^[A-Za-z0-9_.@+\/-]+$/ { print $1 }')
     for folder in $linked; do grep -qsxF -e "$folder" $SHARED_FOLDERS_FILE || echo "unshare $folder"; done
     grep -svxF -e "$linked" $SHARED_FOLDERS_FILE | sed 's/^/share /'
@@ -79,7 +79,7 @@ shared_link_release() {
 # share_folder RELEASE_DIR FOLDER ORIGINAL: copies the folder to the storage, moves it to ORIGINAL and creates the
 # symlink. Runs in FOLDER's parent.
 share_folder() {
-    local name="./${2##*/}"
+    local name="./${2##*/}" link="$SHARED_ORIGINALS/.link"
     [ ! -f "$name" ] || fail "cannot share $2: $1/$2 is a file. List only folders in appServers.<name>.shared."
     if is_shared_mount_missing || ! timeout -s KILL 120 stat -f $SHARED_MOUNT_POINT >/dev/null; then
         fail "cannot share $2: the shared storage is not mounted or does not respond. Check it with ha-cluster verify."
@@ -91,9 +91,11 @@ share_folder() {
         mv -T --backup=numbered "$name" "$3"
         log "shared: copied $2 to the storage; the original folder is kept in $3"
     fi
-    ln -sT "$SHARED_MOUNT_POINT/$2" "$name"
-    # Apache's SymLinksIfOwnerMatch, which an .htaccess file may set, requires the owner of the target.
-    chown -h www-data:www-data "$name"
+    # Apache's SymLinksIfOwnerMatch, which an .htaccess file may set, requires the owner of the target. The link gets
+    # it in a private folder, because the application may be able to write to this one.
+    ln -sfT "$SHARED_MOUNT_POINT/$2" "$link"
+    chown -h www-data:www-data "$link"
+    mv -T "$link" "$name"
 }
 
 # unshare_folder RELEASE_DIR FOLDER ORIGINAL: replaces the symlink with the original folder. Runs in FOLDER's parent.

@@ -91,7 +91,8 @@ list_releases() {
     [ ! -e $RELEASE_FILE ] || echo "file $(cat $RELEASE_FILE)"
     # Sort by creation time where the file system has it, because copying assets changes an old release's folder.
     find $APP_ROOT/releases -mindepth 1 -maxdepth 1 -type d -exec stat -c '%.9W %.9Z %n' {} + | sort -k 1,1rn -k 2,2rn | sed 's|.*/|has |'
-    find $APP_ROOT/releases -mindepth 2 -maxdepth 2 -name "$RELEASE_ORIGIN_FILE" -type f -perm 600 -exec sed 's/^/origin /' {} +
+    # shellcheck disable=SC2086 # one word per argument
+    find $APP_ROOT/releases -maxdepth 2 $APP_WRITABLE -prune -o -name "$RELEASE_ORIGIN_FILE" -type f -perm 600 -exec sed 's/^/origin /' {} +
 }
 
 ACTION=

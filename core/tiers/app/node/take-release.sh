@@ -13,7 +13,8 @@ RELEASE_PORT=9201
 SAMPLE_ALLOWED_MARKER=$STATE/may-serve-sample # allows the sample application until the first successful start
 PENDING_RELEASE_FILE=$STATE/taken-release # the initial release's path; exists until the push that linked it succeeds
 DOWNLOAD_ARCHIVE=$APP_ROOT/.ha-cluster-taken.tar.gz
-DOWNLOAD_STAGING_DIR=$APP_ROOT/.ha-cluster-taken
+DOWNLOAD_PRIVATE_DIR=$APP_ROOT/.ha-cluster-taken # accessible only to root, because a release may have writable folders
+DOWNLOAD_STAGING_DIR=$DOWNLOAD_PRIVATE_DIR/release
 PEER_RETRY_SECONDS=15
 NO_RELEASE_DOCS='docs/recover.md of ha-cluster, "A new server cannot get a release"'
 
@@ -112,7 +113,7 @@ unpack_release() {
         echo "the peer's release $APP_ROOT/$1 already exists on this server: remove it, or point $CURRENT_LINK to it"
         return 1
     fi
-    mkdir -m 0755 $DOWNLOAD_STAGING_DIR &&
+    mkdir -m 0700 $DOWNLOAD_PRIVATE_DIR && mkdir -m 0755 $DOWNLOAD_STAGING_DIR &&
         tar -xzpf $DOWNLOAD_ARCHIVE -C $DOWNLOAD_STAGING_DIR || return 1
     rm -f $DOWNLOAD_ARCHIVE
     special_file=$(find $DOWNLOAD_STAGING_DIR ! -type f ! -type d ! -type l | head -n 1)
@@ -169,6 +170,6 @@ finalize_release_activation() {
 # Deletes a downloaded release that was never activated.
 release_discard_download() {
     [ -d $APP_ROOT ] || return 0
-    rm -rf $DOWNLOAD_ARCHIVE $DOWNLOAD_STAGING_DIR
+    rm -rf $DOWNLOAD_ARCHIVE $DOWNLOAD_PRIVATE_DIR
     rmdir $APP_ROOT 2>/dev/null || :
 }

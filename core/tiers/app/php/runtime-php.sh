@@ -39,7 +39,8 @@ php_prepare_startup() { app_disable_default_service "$(basename "$(php_fpm_binar
 # %{HTTPS} describes Apache's own connection and cannot be set, so the usual redirect to HTTPS would loop. Skips the
 # folders that the application can write to, where it could replace a file with a link.
 php_adapt_htaccess_files() {
-    find "$CURRENT_LINK/" -xdev \( ! -user root -o -type d -perm /002 \) -prune -o -type f -name .htaccess \
+    # shellcheck disable=SC2086 # one word per argument
+    find "$CURRENT_LINK/" -xdev \( ! -user root -o $APP_WRITABLE \) -prune -o -type f -name .htaccess \
         -exec grep -qF '%{HTTPS}' {} \; -exec sed -i 's/%{HTTPS}/%{ENV:CLIENT_HTTPS}/g' {} +
 }
 
