@@ -273,6 +273,7 @@ export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples
   return [
     // On an existing host, ha-cluster manages only the application.
     ...(node.host ? [] : renderInternalServerFiles(plan, node, { redirects: [] })),
+    ...((!node.host && plan.database && getDatabaseEngine(plan.database).renderClientFiles?.(plan.database)) || []),
     file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
     APP_OOM_POLICY_FILE,
     ...renderRuntimeFiles(node),

@@ -8,6 +8,7 @@ import { checkBackups } from "./checks/backups";
 import { checkJobConnections, checkLastJobRuns } from "./checks/jobs";
 import { checkPages } from "./checks/pages";
 import { checkPrimaryKeys } from "./checks/primaryKeys";
+import { checkSchemas } from "./checks/schemas";
 import { checkTestRestores } from "./checks/testRestores";
 import { checkCertificates } from "./checks/certificates";
 import {
@@ -249,6 +250,7 @@ export function evaluateObservations(
     ...checkLastJobRuns(configured),
     ...(configured.length === machines.length ? configured.flatMap(checkJobConnections) : []),
     ...checkPrimaryKeys(configured),
+    ...checkSchemas(configured),
     ...checkBackups(configured),
     ...checkTestRestores(configured),
     ...checkPackageVersionsMatch(configured),

@@ -1,6 +1,7 @@
 import type { PlannedAppServer } from "../../plan/plan";
 import type { AppServer } from "../../plan/servers";
 import { type ConfigFile, file } from "../../base/file";
+import { TMPDIR_ON_DISK } from "../../base/confinement";
 import { renderRuntimeFiles } from "../../tiers/app/runtimes";
 import { renderWorkerUnits } from "./workers";
 
@@ -48,13 +49,13 @@ export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
 export const APP_RESOURCE_LIMITS = "MemoryMax=90%\nLimitNOFILE=65536:524288\n";
 
 /**
- * The resource limits of each systemd unit of the application. Changing them restarts nothing. The percentage refers to
+ * The resource limits and TMPDIR of each unit of the application. Changing them restarts nothing. The percentage refers to
  * the server's cgroup limit or else its memory (systemd.resource-control(5)), so a leaking process is killed before
  * sshd or the journal run out of memory. The file name sorts first, so that an operator's own drop-ins override it.
  */
 export function renderResourceLimitFiles(node: PlannedAppServer): ConfigFile[] {
   return listAppUnitPaths(node).map((unit) =>
-    file(`${unit}.d/00-ha-cluster.conf`, `[Service]\n${APP_RESOURCE_LIMITS}`),
+    file(`${unit}.d/00-ha-cluster.conf`, `[Service]\n${APP_RESOURCE_LIMITS}${TMPDIR_ON_DISK}`),
   );
 }
 

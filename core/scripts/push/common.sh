@@ -6,6 +6,7 @@ STATE=/var/lib/ha-cluster # ha-cluster's state directory; root-only, because it 
 INCOMING=$STATE/incoming  # working directory of the current configuration push
 # shellcheck disable=SC2034 # used by the scripts that source this file
 RUN=/run/ha-cluster # marker files that must not survive a reboot
+export TMPDIR="${TMPDIR:-/var/tmp}" # Debian 13 keeps /tmp in memory
 
 # log TEXT…: prints a line for the operator. Write errors are ignored: an address change can drop the SSH session that
 # started the push, and the push must still finish.

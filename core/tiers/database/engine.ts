@@ -54,6 +54,8 @@ export interface DatabaseEngine {
   };
   /** The engine-specific files of a node. They must include `/etc/ha-cluster/NAME`, with the lines `NODE=` and `NODES=`. */
   renderConfigFiles: (cluster: DatabaseCluster, node: DatabaseNode) => ConfigFile[];
+  /** The settings of the command-line clients, for application servers. */
+  renderClientFiles?: (cluster: DatabaseCluster) => ConfigFile[];
   /** The subset of {@link renderConfigFiles} that is identical in every cluster. */
   staticConfigFiles: ConfigFile[];
   /** Whether changing the configuration file at `path` restarts the database node. */
@@ -154,6 +156,8 @@ export interface DatabaseNodeStatus {
   unreplicated?: UnreplicatedTable[];
   /** The tables that can stall replication because they have no primary key, each with the SQL that adds one. */
   tablesWithoutPrimaryKey?: { name: string; fix: string }[];
+  /** A checksum of each table's definition, by table name, if every node runs schema changes itself. */
+  tableChecksums?: Map<string, string>;
   /** The ID of the database cluster whose data the node holds. Absent if the node has no data. */
   cluster?: string;
   /** The number of data nodes in the database cluster, including the reporting node. */

@@ -57,7 +57,7 @@ function planJarService({ jar, internal, port, maxHeaderSize }: AppServiceSettin
     type: "simple",
     start: () => `Environment=PORT=${port} SERVER_PORT=${port} SERVER_ADDRESS=${internal}${headerLimit}
 Environment=SERVER_FORWARDHEADERSSTRATEGY=native SERVER_TOMCAT_REMOTEIP_INTERNALPROXIES=.+ SERVER_TOMCAT_REMOTEIP_REMOTEIPHEADER=X-Real-IP
-${renderExecStartInRelease(`java -XX:MaxRAMPercentage=50 -jar ${jar}`)}SuccessExitStatus=143
+${renderExecStartInRelease(`java -XX:MaxRAMPercentage=50 -Djava.io.tmpdir=\${TMPDIR} -jar ${jar}`)}SuccessExitStatus=143
 `,
   };
 }

@@ -12,13 +12,13 @@ APP_EXEC=$HERE/app-exec.sh
 
 # app_systemd_run FOLDER [OPTION…] "$APP_EXEC" COMMAND…: runs COMMAND in a transient unit, and waits for it. The options
 # are those of systemd-run. systemd expands variables in COMMAND, so write each literal $ as $$.
-# HOME is the private /tmp, because consoles and package managers need a writable home folder.
+# HOME is the private /var/tmp, because consoles and package managers need a writable home folder.
 app_systemd_run() {
     local folder="$1" user
     shift
     user=$(unit_property app User)
     systemd-run -q --wait --collect -p User="${user:-www-data}" -p PrivateTmp=yes -p WorkingDirectory="$folder" \
-        -p Environment="HOME=/tmp $(unit_property app Environment)" -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
+        -p Environment="HOME=/var/tmp $(unit_property app Environment)" -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
         -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET_ENV -p EnvironmentFile=-$CONNECTION_URLS_FILE \
         -p EnvironmentFile=-$APP_CUSTOM_ENV -p EnvironmentFile=-$APP_CUSTOM_SECRET_ENV "$@"
 }

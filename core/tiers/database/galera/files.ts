@@ -1,5 +1,5 @@
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file";
-import { renderSystemdSandbox, renderSandboxDropIn } from "../../../base/confinement";
+import { renderSystemdSandbox, renderSandboxDropIn, TMPDIR_ON_DISK } from "../../../base/confinement";
 import { type DatabaseCluster, type DatabaseNode, renderClusterMemberSettings } from "../cluster";
 import { renderServerSettings } from "../serverSettings";
 import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast, getDatabaseTlsLevel } from "../tls";
@@ -79,8 +79,19 @@ export function renderGaleraFiles(cluster: DatabaseCluster, node: DatabaseNode):
     renderSandboxDropIn("mariadb", { PrivateTmp: undefined }),
     file("/etc/systemd/system/galera-status.socket", renderStatusSocket(cluster, node)),
     ...renderStateTransferFiles(cluster),
+    ...renderMariadbClientFiles(cluster),
     ...GALERA_STATIC_UNIT_FILES,
   ];
+}
+
+/**
+ * MariaDB 11.8's command-line clients verify the server's certificate by default, and so refuse a 10.11 server that has
+ * none. Debian builds the client library without that default.
+ */
+export function renderMariadbClientFiles(cluster: DatabaseCluster): ConfigFile[] {
+  return isTlsLevelAtLeast(cluster, "offered")
+    ? []
+    : [file("/etc/mysql/conf.d/ha-cluster-client.cnf", "[client-mariadb]\nloose-skip-ssl-verify-server-cert\n")];
 }
 
 /** Renders Galera's state transfer (SST) settings for the galera-status service, which cannot read /etc/ha-cluster. */
@@ -166,16 +177,21 @@ ${isTlsLevelAtLeast(cluster, "offered") ? MARIADB_TLS_CONFIG : ""}`;
  *
  * A donor serves no clients, so the last node is preferred, and the writer is used only as a last resort (the trailing
  * comma). At each start, galera-guard.sh removes the current writer from the list.
+ *
+ * `innodb_tmpdir` protects a MariaDB that was started without TMPDIR. An ALTER TABLE that runs out of temporary space
+ * fails on that node only, and leaves it with a different schema.
  */
 function renderDynamicMariadbSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   const donors = cluster.nodes.filter(({ id }) => id !== node.id).toReversed();
   // Galera replicates only InnoDB. wsrep_mode = STRICT_REPLICATION is no alternative: it lets CREATE TABLE … SELECT through, and
   // refuses to drop a database that has a MyISAM table.
   const enforce = cluster.settings.enforceInnodb === false ? "" : 'enforce_storage_engine = "InnoDB"\n';
+  const { tmpdir, innodb_tmpdir } = cluster.serverSettings ?? {};
+  const sortFolder = (tmpdir ?? innodb_tmpdir) === undefined ? 'innodb_tmpdir = "/var/tmp"\n' : "";
   return `[mysqld]
 log_bin_trust_function_creators = 1
 wsrep_sst_donor = "${donors.map(({ name }) => `${name},`).join("")}"
-${enforce}${isTlsLevelAtLeast(cluster, "used") ? `require_secure_transport = ${Number(isTlsLevelAtLeast(cluster, "required"))}\n` : ""}`;
+${enforce}${sortFolder}${isTlsLevelAtLeast(cluster, "used") ? `require_secure_transport = ${Number(isTlsLevelAtLeast(cluster, "required"))}\n` : ""}`;
 }
 
 /**
@@ -252,7 +268,7 @@ ExecStopPost=+rm -f /run/ha-cluster-founds
 EnvironmentFile=-/run/ha-cluster-donors
 # After a power failure of the whole cluster, each node waits for all others.
 TimeoutStartSec=infinity
-`;
+${TMPDIR_ON_DISK}`;
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   MARIADB_OPTIONS_FILE,
   MARIADB_STARTUP_CONFIG,
   renderGaleraFiles,
+  renderMariadbClientFiles,
   GALERA_WITNESS,
 } from "./files";
 import { MARIADB_SETTING_RULES } from "./settingRules";
@@ -94,6 +95,7 @@ export const galera: DatabaseEngine = {
     ],
   },
   renderConfigFiles: renderGaleraFiles,
+  renderClientFiles: renderMariadbClientFiles,
   staticConfigFiles: GALERA_STATIC_UNIT_FILES,
   needsRestartForFile: (path) => path === MARIADB_STARTUP_CONFIG,
   services: ["mariadb"],
@@ -169,6 +171,7 @@ export const galera: DatabaseEngine = {
       }),
       ...(unreplicated.length > 0 && { unreplicated }),
       ...(tablesWithoutPrimaryKey.length > 0 && { tablesWithoutPrimaryKey }),
+      ...(facts.has("schema") && { tableChecksums: parseTableChecksums(facts.get("schema")!) }),
       ...(!EMPTY_CLUSTER_UUID_PATTERN.test(cluster) && { cluster }),
       // Do not count the witness (garbd), which appears as an empty entry in wsrep_incoming_addresses.
       dataNodeCount: Number(value("cluster_size")) - Number(/^,|,,|,$/.test(value("incoming_addresses"))),
@@ -176,13 +179,20 @@ export const galera: DatabaseEngine = {
   },
 };
 
+const decodeHexName = (hex: string): string => Buffer.from(hex, "hex").toString();
+
+function parseTableChecksums(text: string): Map<string, string> {
+  const tables = [...text.matchAll(/(\w+):(\w+):(\d+)/g)];
+  return new Map(tables.map(([, database, table, sum]) => [[database!, table!].map(decodeHexName).join("."), sum!]));
+}
+
 /**
  * Parses the tables that Galera does not replicate. on-demand/inspect.sh prints ENGINE:ROWS:DATABASE:TABLE for each
  * table, with the names in hexadecimal
  */
 function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
   return [...text.matchAll(/(\w+):(\d+):(\w+):(\w+)/g)].map(([, storage, rows, ...hex]) => {
-    const names = hex.map((each) => Buffer.from(each, "hex").toString());
+    const names = hex.map(decodeHexName);
     const args = names.map(quoteIfNeeded).join(" ");
     const fix = args.endsWith("_unreplicated")
       ? "this is the original of a converted table: merge any rows that you still need, then drop it"

@@ -14,6 +14,11 @@ set -eu
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 
+# Applier threads keep the session variables that they started with. They are replaced by doubling their number and
+# halving it again: each old thread exits after its next transaction.
+REPLACE_APPLIERS_SQL='SET @threads = @@wsrep_slave_threads;
+    SET GLOBAL wsrep_slave_threads = 2 * @threads; DO SLEEP(0.5); SET GLOBAL wsrep_slave_threads = @threads'
+
 # State transfers use rsync. With TLS, or above database.mariabackupAbove, they use mariadb-backup and socat.
 galera_packages() {
     printf '%s\n' mariadb-server galera-4 rsync socat tzdata
@@ -64,27 +69,28 @@ remove_unused_binary_logs() {
 }
 
 # apply_innodb_enforcement: sets enforce_storage_engine, also to NULL, for which an option file has no syntax.
-#
-# Applier threads keep the value that they started with, and would run an ALTER TABLE that the writer refuses. They are
-# replaced by doubling their number and halving it again: each old thread exits after its next transaction.
+# Old applier threads would run an ALTER TABLE that the writer refuses.
 apply_innodb_enforcement() {
     local wanted
     is_managed_file "$GALERA_DYNAMIC_CONFIG" || return 0
     if grep -q '^enforce_storage_engine ' "$GALERA_DYNAMIC_CONFIG"; then wanted="'InnoDB'"; else wanted=NULL; fi
     [ "$(echo "SELECT @@GLOBAL.enforce_storage_engine <=> $wanted" | galera_sql 2>/dev/null)" = 0 ] || return 0
-    echo "SET GLOBAL enforce_storage_engine = $wanted; SET @threads = @@wsrep_slave_threads;
-        SET GLOBAL wsrep_slave_threads = 2 * @threads; DO SLEEP(0.5); SET GLOBAL wsrep_slave_threads = @threads" | galera_sql ||
+    echo "SET GLOBAL enforce_storage_engine = $wanted; $REPLACE_APPLIERS_SQL" | galera_sql ||
         fail "Cannot set enforce_storage_engine on $(uname -n). See journalctl -u mariadb, then run pulumi up again."
     log "mariadb: set enforce_storage_engine to $wanted without a restart"
 }
 
 # Each "name = value" line of GALERA_DYNAMIC_CONFIG is valid SQL, both as an assignment and as a comparison.
 apply_dynamic_settings() {
-    local output
+    local output old_tmpdir
     if ! is_managed_file "$GALERA_DYNAMIC_CONFIG" || are_dynamic_settings_applied; then return 0; fi
+    old_tmpdir=$(read_innodb_tmpdir)
     output=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_DYNAMIC_CONFIG" | galera_sql 2>&1) || fail "MariaDB rejected the settings in $GALERA_DYNAMIC_CONFIG: $output"
+    [ "$old_tmpdir" = "$(read_innodb_tmpdir)" ] || echo "$REPLACE_APPLIERS_SQL" | galera_sql
     log "mariadb: applied the settings without a restart"
 }
+
+read_innodb_tmpdir() { echo 'SELECT @@GLOBAL.innodb_tmpdir' | galera_sql 2>/dev/null || :; }
 
 are_dynamic_settings_applied() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_DYNAMIC_CONFIG" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
 

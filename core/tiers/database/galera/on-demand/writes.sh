@@ -5,7 +5,7 @@
 
 run_drill_sql() {
     MYSQL_PWD=$DATABASE_PASSWORD timeout "$TIMEOUT_SECONDS" mariadb --no-defaults --host="$VIP" --port="$VIP_PORT" --user="$DATABASE_USER" \
-        ${TLS:+--ssl-ca=/etc/mysql/ha-cluster-tls/ca.pem --ssl-verify-server-cert} --batch --skip-column-names --execute "$1" "$DATABASE"
+        --skip-ssl-verify-server-cert ${TLS:+--ssl-ca=/etc/mysql/ha-cluster-tls/ca.pem --ssl-verify-server-cert} --batch --skip-column-names --execute "$1" "$DATABASE"
 }
 
 create_drill_table() { run_drill_sql 'CREATE OR REPLACE TABLE ha_cluster_drill (number INT PRIMARY KEY) ENGINE = InnoDB'; }
