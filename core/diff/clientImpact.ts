@@ -63,7 +63,7 @@ const HAPROXY_BEHAVIOR_CHANGE_NOTICES: { line: RegExp; message: string }[] = [
   {
     line: /set-var\(txn\.alias_of_/,
     message:
-      "protected paths: the access rules of /admin also apply to URLs such as /index.php/admin, /admin.json and /Admin; `haproxy.normalizePaths: false` matches paths literally",
+      "protected paths: the access rules of /admin also apply to /admin.json, /Admin and /admin behind a front controller's file name; `haproxy.normalizePaths: false` matches paths literally",
   },
   {
     line: /tune\.h2\.initial-window-size/,

@@ -108,7 +108,7 @@ export interface RoutingRule {
   service: string;
   destinations?: { addresses: string[]; port: number };
   match?: RequestMatch;
-  /** Whether the service's access rules also apply to aliases of the path, such as /index.php/admin. */
+  /** Whether the service's access rules also apply to aliases of the path; see render/pathAliases.ts. */
   protectsAliases?: true;
   action: { backend: string } | { redirectToHttps: number };
   /** Replaces a redirect if a proxy in one of these networks reports that the client already uses HTTPS. */
