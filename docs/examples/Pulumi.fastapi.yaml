@@ -15,6 +15,7 @@ config:
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.
   openstack:cloud: acme
+  ha-cluster:image: debian-13
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: {} }
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }

@@ -8,11 +8,13 @@ config:
       # These packages install Redmine's gems, without configuring a local database.
       packages: [redmine, redmine-mysql, dbconfig-no-thanks]
       # Debian's Gemfile selects the database driver from /usr/share/redmine, not from the release.
-      build: echo 'gem "mysql2"' >Gemfile.local && bundle install --local
+      build: >-
+        echo 'gem "mysql2"; gem "with_advisory_lock"' >Gemfile.local
+        && bundle install --local && bundle exec rake assets:precompile
       migrate: bundle exec rake db:migrate SCHEMA=/dev/null && bundle exec rake redmine:load_default_data REDMINE_LANG=en
       connectionUrls: true
       writable: [instances/default/tmp]
-      static: { /: public }
+      static: { /: public, /assets: instances/default/public/assets }
       secrets: { SECRET_KEY_BASE: { secure: "v1:…" } }
   ha-cluster:services:
     redmine: { http: 80, https: 443, redirect: true, certificate: www, servers: redmine }
@@ -22,6 +24,7 @@ config:
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.
   openstack:cloud: acme
+  ha-cluster:image: debian-13
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: {} }
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }

@@ -4,7 +4,7 @@ config:
     wagtail:
       runtime: python
       release: ./wagtail
-      packages: [python3-mysqldb]
+      packages: [build-essential, pkgconf, python3-dev, libmariadb-dev] # to compile mysqlclient
       dependencies: requirements.txt
       build: python manage.py collectstatic --noinput
       migrate: python manage.py migrate --noinput
@@ -22,6 +22,7 @@ config:
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.
   openstack:cloud: acme
+  ha-cluster:image: debian-13
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: {} }
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }

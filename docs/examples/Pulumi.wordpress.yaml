@@ -13,10 +13,11 @@ config:
     wordpress:
       { http: 80, https: 443, redirect: true, certificate: www, servers: wordpress, healthCheck: /wp-login.php }
   ha-cluster:database: { engine: galera }
-  ha-cluster:storage: { size: 50 } # GiB
+  ha-cluster:storage: { size: 50, image: debian-12 } # GiB; storage needs Debian 12
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.
   openstack:cloud: acme
+  ha-cluster:image: debian-13
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: {} }
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }

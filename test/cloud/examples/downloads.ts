@@ -4,6 +4,9 @@ import { join } from "node:path";
 import { execOrThrow } from "../../../clients/exec";
 import { findImage } from "../../machines/harness/image";
 
+/** The release that the examples are written for. */
+export const EXAMPLES_RELEASE = "debian-13";
+
 export const DOWNLOADS = join(process.env["HA_CLUSTER_CACHE"] ?? "/var/cache/ha-cluster", "applications");
 
 /**
@@ -35,6 +38,16 @@ export function installOnHostUnless(check: string, debianPackage: string): strin
   return `${check} || { ${apt} update; ${apt} install --no-install-recommends ${debianPackage}; }`;
 }
 
+/** Returns shell code after which `apt-get` downloads for this image instead of the host. It creates the folder apt. */
+export function useAptOfImage(image: string): string {
+  return `mkdir -p apt/{lists,archives}/partial
+    export APT_CONFIG=$PWD/apt/config
+    printf '%s "%s";\\n' quiet 2 APT::Sandbox::User root Acquire::Check-Valid-Until false Acquire::Languages none \\
+      Dir::State "$PWD/apt" Dir::Cache "$PWD/apt" Dir::State::status "${image}/var/lib/dpkg/status" \\
+      Dir::Etc::sourcelist "${image}/etc/apt/sources.list" Dir::Etc::sourceparts - Debug::NoLocking true >"$APT_CONFIG"
+    apt-get update --error-on=any`;
+}
+
 /**
  * Returns an apt repository with these packages and the dependencies that the image lacks. The versions are those
  * of the image's Debian release, because mirrors drop a version when a security update replaces it.
@@ -43,12 +56,8 @@ export function buildAptArchive(packages: readonly string[], image = findImage()
   return buildCachedFolder(
     "apt",
     `${installOnHostUnless("command -v dpkg-scanpackages", "dpkg-dev")}
-    mkdir -p apt/{lists,archives}/partial
-    options=(-qq -o APT::Sandbox::User=root -o Acquire::Check-Valid-Until=false -o Acquire::Languages=none
-      -o Dir::State="$PWD/apt" -o Dir::Cache="$PWD/apt" -o Dir::State::status="${image}/var/lib/dpkg/status"
-      -o Dir::Etc::sourcelist="${image}/etc/apt/sources.list" -o Dir::Etc::sourceparts=- -o Debug::NoLocking=true)
-    apt-get "\${options[@]}" update --error-on=any
-    apt-get "\${options[@]}" install --download-only --no-install-recommends ${packages.join(" ")}
+    ${useAptOfImage(image)}
+    apt-get install -qq --download-only --no-install-recommends ${packages.join(" ")}
     # apt writes the colon of an epoch as %3a, which an HTTP server would decode.
     for file in apt/archives/*.deb; do mv "$file" "$(basename "$file" | tr % _)"; done
     rm -r apt
@@ -56,13 +65,15 @@ export function buildAptArchive(packages: readonly string[], image = findImage()
   );
 }
 
-/** Returns a Python package index with one folder per project. The requirements files must pin every dependency. */
+/** Returns a Python package index for Debian 13, with one folder per project. The requirements files must pin every dependency. */
 export function buildWheelIndex(requirementsFiles: readonly string[]): Promise<string> {
   return buildCachedFolder(
     "wheels",
     `${installOnHostUnless("python3 -m pip --version", "python3-pip")}
-    for file; do python3 -m pip download --quiet --no-deps --python-version 3.11 --only-binary :all: -r "$file"; done
-    for wheel in *.whl; do
+    # mysqlclient has no wheel for Linux. With these variables, pip reads its metadata without MariaDB's headers.
+    export MYSQLCLIENT_CFLAGS=-I. MYSQLCLIENT_LDFLAGS=-L.
+    for file; do python3 -m pip download --quiet --no-deps --python-version 3.13 --prefer-binary -r "$file"; done
+    for wheel in *.*; do
       project=$(echo "\${wheel%%-*}" | tr A-Z a-z | tr _. -)
       mkdir -p "$project"
       mv "$wheel" "$project"

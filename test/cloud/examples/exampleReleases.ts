@@ -1,18 +1,33 @@
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execOrThrow } from "../../../clients/exec";
-import { buildAptArchive, buildCachedFolder, buildWheelIndex, installOnHostUnless } from "./downloads";
+import { findImage } from "../../machines/harness/image";
+import {
+  buildAptArchive,
+  buildCachedFolder,
+  buildWheelIndex,
+  EXAMPLES_RELEASE,
+  installOnHostUnless,
+} from "./downloads";
+import { buildFromReadme } from "./buildFromReadme";
 import { EXAMPLES } from "./exampleStack";
 
 /** The examples' `packages`, and those that ha-cluster adds for `dependencies`, `asgi` and `static`. */
-const PACKAGES = "python3-mysqldb redmine redmine-mysql dbconfig-no-thanks python3-venv python3-uvicorn nginx";
+const PACKAGES = [
+  ...["build-essential", "pkgconf", "python3-dev", "libmariadb-dev", "redmine", "redmine-mysql", "dbconfig-no-thanks"],
+  ...["python3-venv", "python3-uvicorn", "nginx"],
+];
 
 const WAGTAIL_WHEELS = join(__dirname, "wagtail-wheels.txt");
 
+export function buildPythonIndex(): Promise<string> {
+  return buildWheelIndex([WAGTAIL_WHEELS, join(EXAMPLES, "fastapi", "requirements.txt")]);
+}
+
 export async function downloadDependencies(): Promise<{ aptArchive: string; wheelIndex: string }> {
   return {
-    aptArchive: await buildAptArchive(PACKAGES.split(" ")),
-    wheelIndex: await buildWheelIndex([WAGTAIL_WHEELS, join(EXAMPLES, "fastapi", "requirements.txt")]),
+    aptArchive: await buildAptArchive(PACKAGES, findImage(EXAMPLES_RELEASE)),
+    wheelIndex: await buildPythonIndex(),
   };
 }
 
@@ -20,7 +35,7 @@ export async function downloadDependencies(): Promise<{ aptArchive: string; whee
 export async function prepareReleases(folder: string): Promise<void> {
   for (const name of ["wagtail", "fastapi", "redmine"])
     cpSync(join(EXAMPLES, name), join(folder, name), { recursive: true });
-  for (const build of [generateWagtailProject, buildSpringBootJar, unpackRedmine])
+  for (const build of [generateWagtailProject, buildSpringBootJar, () => buildFromReadme("Redmine")])
     cpSync(await build(), folder, { recursive: true });
 }
 
@@ -33,12 +48,13 @@ export async function addReleaseMarkers(folder: string, text: string): Promise<v
   await execOrThrow("jar", ["uf", "spring-boot/target/notes.jar", `${inJar}/release.txt`], { cwd: folder });
 }
 
-function generateWagtailProject(): Promise<string> {
+export function generateWagtailProject(): Promise<string> {
   return buildCachedFolder(
     "wagtail",
-    `python3 -m pip install --quiet --no-deps --no-compile --target tools -r "$1"
+    `python3 -m pip install --quiet --no-compile --target tools "$(grep ^wagtail== "$1")"
     mkdir wagtail
     PYTHONPATH=$PWD/tools tools/bin/wagtail start mysite wagtail
+    echo mysqlclient >>wagtail/requirements.txt
     rm -r tools`,
     [WAGTAIL_WHEELS],
   );
@@ -54,17 +70,5 @@ async function buildSpringBootJar(): Promise<string> {
     cp -r "$(dirname "$1")" .
     mvn --quiet --batch-mode -f spring-boot package`,
     [join(project, "pom.xml"), ...sources.trim().split("\n").sort()],
-  );
-}
-
-function unpackRedmine(): Promise<string> {
-  return buildCachedFolder(
-    "redmine",
-    `apt-get -qq update
-    apt-get -qq download redmine libjs-chart.js libjs-jquery libjs-jquery-ui libjs-raphael ruby-jquery-rails
-    for package in *.deb; do dpkg-deb -x "$package" unpacked; done
-    rm unpacked/usr/share/redmine/{Gemfile.lock,instances,config/database.yml}
-    cp -rL unpacked/usr/share/redmine .
-    rm -r unpacked *.deb`,
   );
 }

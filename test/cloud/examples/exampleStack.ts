@@ -7,12 +7,13 @@ import type { Stack } from "../../../clients/pulumi/stack";
 import { LabCluster } from "../../../harness/cluster";
 import type { StackFile } from "../../../harness/stackFile";
 import { cluster, openTestStack, STACK_NAME, stackFile, VIPS } from "../harness/support";
+import { EXAMPLES_RELEASE } from "./downloads";
 import { WITH_WITNESS } from "../../support/specs";
 
 export const EXAMPLES = join(ROOT, "docs", "examples");
 
 /** The keys that describe the infrastructure instead of the application. The lab's values replace them. */
-const SITE_KEY = /:(cloud|datacenters|external|internal|nameservers|vips|certificates|ssh|rootSecret)$/;
+const SITE_KEY = /:(cloud|image|datacenters|external|internal|nameservers|vips|certificates|ssh|rootSecret)$/;
 
 /** The cluster that {@link exampleStackFile} describes. */
 export const exampleCluster = new LabCluster({ ...cluster.facts, vips: [VIPS.www], datacenters: ["dc1", "dc2"] });
@@ -22,9 +23,8 @@ export const exampleCluster = new LabCluster({ ...cluster.facts, vips: [VIPS.www
  * and a witness. Its VIP and its certificate are both named `www`.
  */
 export function exampleStackFile(...names: string[]): StackFile {
-  // The applications and their packages come from Debian 12.
   const file = stackFile()
-    .set("image", "debian-12")
+    .set("image", EXAMPLES_RELEASE)
     .set("datacenters", WITH_WITNESS.datacenters)
     .set("vips", { www: { ...VIPS.www, primary: true } })
     .delete("database");

@@ -9,7 +9,8 @@ import { CERTIFICATE } from "../../support/specs";
 import { removeLeftovers } from "../harness/leftovers";
 import { lab, runCliOrFail, STACK_NAME, VIPS } from "../harness/support";
 import { Browser } from "./browser";
-import { buildAptArchive } from "./downloads";
+import { findImage } from "../../machines/harness/image";
+import { buildAptArchive, EXAMPLES_RELEASE } from "./downloads";
 import { exampleStackFile, openExampleStack } from "./exampleStack";
 import { startPackageMirror } from "./packageMirror";
 import { buildRoundcube } from "./roundcube";
@@ -33,7 +34,7 @@ before(async () => {
   const file = exampleStackFile("roundcube");
   await removeLeftovers();
   const packages = (file.get("appServers.roundcube.packages") as YAMLSeq).toJSON() as string[];
-  mirror = await startPackageMirror(await buildAptArchive(packages));
+  mirror = await startPackageMirror(await buildAptArchive(packages, findImage(EXAMPLES_RELEASE)));
   stack = await openExampleStack(file, folder.path);
 });
 after(async () => {

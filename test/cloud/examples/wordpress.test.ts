@@ -12,7 +12,8 @@ import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { temporaryFolder } from "../../support/folder";
 import { CERTIFICATE } from "../../support/specs";
 import { HOST } from "./browser";
-import { buildAptArchive } from "./downloads";
+import { findImage } from "../../machines/harness/image";
+import { buildAptArchive, EXAMPLES_RELEASE } from "./downloads";
 import { exampleCluster, exampleStackFile, openExampleStack } from "./exampleStack";
 import { startPackageMirror } from "./packageMirror";
 import { WordPressBrowser, buildRelease, dumpStandaloneSite, SQL_IN_POST, writeWpConfig } from "./wordpress";
@@ -56,7 +57,7 @@ describe("a WordPress site with MyISAM tables moves onto docs/examples/Pulumi.wo
     release = await buildRelease(folder.path);
     dump = await dumpStandaloneSite(folder.path, OLD_POSTS);
     await removeLeftovers();
-    mirror = await startPackageMirror(await buildAptArchive(["php-gd"]));
+    mirror = await startPackageMirror(await buildAptArchive(["php-gd"], findImage(EXAMPLES_RELEASE)));
     const file = exampleStackFile("wordpress")
       .delete("storage")
       .delete("services.wordpress.healthCheck")

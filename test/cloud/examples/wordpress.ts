@@ -3,9 +3,10 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execOrThrow } from "../../../clients/exec";
 import { until } from "../../../clients/poll";
+import { findImage } from "../../machines/harness/image";
 import { Site } from "../../machines/harness/site";
 import { Browser, HOST } from "./browser";
-import { buildCachedFolder } from "./downloads";
+import { buildCachedFolder, EXAMPLES_RELEASE, useAptOfImage } from "./downloads";
 import { EXAMPLES } from "./exampleStack";
 
 export const ADMIN = { name: "editor", password: "a password for the lab" };
@@ -14,7 +15,14 @@ export const ADMIN = { name: "editor", password: "a password for the lab" };
 export const SQL_IN_POST =
   "CREATE TABLE t (a int) ENGINE=MyISAM COLLATE=utf8mb4_0900_ai_ci; DEFINER=root@localhost ☕🙂";
 
-const PACKAGES = ["wordpress", "wordpress-theme-twentytwentythree", "php-getid3", "libjs-cropper", "libjs-underscore"];
+const PACKAGES = [
+  "wordpress",
+  "wordpress-theme-twentytwentyfive",
+  "php-getid3",
+  "libjs-cropper",
+  "libjs-lodash",
+  "libjs-underscore",
+];
 
 /** Keeps WordPress from sending HTTP requests, such as update checks. */
 const BLOCK_HTTP_REQUESTS = `$GLOBALS['wp_filter']['pre_http_request'][10][] =
@@ -31,10 +39,10 @@ export function writeWpConfig(release: string, version: number): void {
 export async function buildRelease(folder: string): Promise<string> {
   const packages = await buildCachedFolder(
     "wordpress",
-    `apt-get -qq -o DPkg::Lock::Timeout=300 update
-    apt-get -qq -o APT::Sandbox::User=root download ${PACKAGES.join(" ")}
+    `${useAptOfImage(findImage(EXAMPLES_RELEASE))}
+    apt-get download ${PACKAGES.join(" ")}
     for package in *.deb; do dpkg-deb -x "$package" .; done
-    rm usr/share/wordpress/.htaccess`,
+    rm -r apt usr/share/wordpress/.htaccess`,
   );
   const release = join(folder, "wordpress");
   await execOrThrow("cp", ["-rL", join(packages, "usr/share/wordpress"), release]);

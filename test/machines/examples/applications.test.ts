@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { parse } from "yaml";
 import { ROOT } from "../../../clients/lab/paths";
-import { buildAptArchive } from "../../cloud/examples/downloads";
+import { findImage } from "../harness/image";
+import { buildAptArchive, EXAMPLES_RELEASE } from "../../cloud/examples/downloads";
+import { buildFromReadme } from "../../cloud/examples/buildFromReadme";
+import { buildPythonIndex, generateWagtailProject } from "../../cloud/examples/exampleReleases";
 import { buildNpmRegistry } from "../../cloud/examples/npmRegistry";
 import { buildRoundcube } from "../../cloud/examples/roundcube";
 import type { RawStack } from "../../support/specs";
@@ -21,9 +24,13 @@ function readExampleKeys(name: string): RawStack {
   return { ...config["ha-cluster:appServers"]![name], release: "shop" };
 }
 
+function readExampleFile(name: string, path: string): Record<string, string> {
+  return { [path]: readFileSync(join(EXAMPLES, name, path), "utf8") };
+}
+
 async function boot(t: TestContext, runtime: string, packages: string[]): Promise<AppUnderTest> {
-  const archive = await buildAptArchive(packages);
-  const site = Site.open();
+  const archive = await buildAptArchive(packages, findImage(EXAMPLES_RELEASE));
+  const site = Site.open({ image: EXAMPLES_RELEASE });
   t.after(() => site.close());
   const app = await AppUnderTest.boot(site, runtime, archive);
   app.stack = DEFAULT_HEALTH_CHECK;
@@ -66,4 +73,30 @@ test("Express is installed with npm, and a release with a syntax error is rolled
   const { stderr } = await app.deploy(keys, { "package-lock.json": lock, "server.js": "(;" }, release);
   assert.match(stderr, /SyntaxError.*restored and applied/s);
   assert.match(await app.request(), /Hello from production/);
+});
+
+test("Wagtail runs on current Django, with the manual's database driver", async (t) => {
+  const example = readExampleKeys("wagtail");
+  const keys = { ...example, secrets: { SECRET_KEY: "a key of the tests" }, packageIndex: "http://127.0.0.1:8099/" };
+  const [release, index] = [join(await generateWagtailProject(), "wagtail"), await buildPythonIndex()];
+  const app = await boot(t, "python", [...(example["packages"] as string[]), "python3-venv"]);
+  await app.machine.mount(index, "/index");
+  await app.machine.output("systemd-run -q python3 -m http.server -b 127.0.0.1 -d /index 8099");
+  await startLocalDatabase(app.machine);
+  assertDone(await app.deploy(keys, readExampleFile("wagtail", "mysite/settings/local.py"), release));
+  assert.match(await app.request("/", "-H Host:www.example.com"), /Welcome to your new Wagtail site/);
+});
+
+test("Redmine serves its login page and its assets", async (t) => {
+  const example = readExampleKeys("redmine");
+  const secrets = { SECRET_KEY_BASE: "a key of the tests", DATABASE_URL: "mysql2://app@198.51.100.200/app" };
+  const release = join(await buildFromReadme("Redmine"), "redmine");
+  const app = await boot(t, "rails", example["packages"] as string[]);
+  await startLocalDatabase(app.machine);
+  const settings = readExampleFile("redmine", "instances/default/config/database.yml");
+  assertDone(await app.deploy({ ...example, secrets, connectionUrls: false }, settings, release));
+  const assets = [...(await app.request("/login")).matchAll(/(?:href|src)="(\/[^"?]+\.(?:css|js))["?]/g)];
+  assert.ok(assets.length > 1, await app.machine.output("journalctl -n 20"));
+  for (const [, path] of assets)
+    assert.match(await app.request(path, "-I"), /type: text\/(css|javascript)|\/javascript/i, path);
 });
