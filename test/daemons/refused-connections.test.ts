@@ -16,6 +16,8 @@ async function collectStatuses(release: TestableRelease, hasErrorLimit: boolean)
     haproxy.release = DAEMON_FEATURES_BY_OS_RELEASE[release].haproxy;
     // Prevent health checks from detecting the closed port.
     haproxy.timers = { ...haproxy.timers, inter: 3600 };
+    // Only existing hosts run an older HAProxy, and they have no access log.
+    delete haproxy.accessLogDays;
     // Databases only run behind Debian 12's haproxy or a later one.
     for (const frontend of haproxy.frontends) delete frontend.clientKeepalive;
     for (const backend of haproxy.backends) {
