@@ -1,5 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { PlannedAppServer } from "../core/plan/plan";
+import { canRegisterHooks } from "./canRegisterHooks";
 import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 import { reportCommandWarnings } from "./remote";
 
@@ -43,8 +44,7 @@ export class AppServer extends pulumi.ComponentResource {
 
 /** Pulumi calls a hook at the server's turn, and only for the steps that it really runs. */
 function addGuardHooks({ node, restartGuard }: AppServerArgs): pulumi.ResourceTransformation[] {
-  // Pulumi's mocks cannot register hooks.
-  if (!restartGuard || !("registerResourceHook" in (pulumi.runtime.getMonitor() ?? {}))) return [];
+  if (!restartGuard || !canRegisterHooks()) return [];
   const [stop, ...pushes] = ["farewell", "secrets", "config"].map((step) => `${node.id}-${step}`);
   const hook = new pulumi.ResourceHook(`${node.id}-restart-guard`, ({ name }) =>
     restartGuard(node, name === stop ? "stop" : "push"),

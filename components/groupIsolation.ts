@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
 import { releaseChainOf } from "../core/diff/releases";
 import type { PlannedAppServer } from "../core/plan/plan";
+import { canRegisterHooks } from "./canRegisterHooks";
 import type { PrerequisiteResources } from "./context";
 
 /**
@@ -44,8 +45,7 @@ export class GroupIsolation {
   private readonly hooks: pulumi.ResourceHookBinding = {};
 
   constructor(name: string) {
-    // Pulumi's mocks cannot register hooks.
-    if (!("registerErrorHook" in (pulumi.runtime.getMonitor() ?? {}))) return;
+    if (!canRegisterHooks()) return;
     const recordEnd = ({ urn }: { urn: string }): void => {
       this.running.delete(urn);
       this.lastActivityMs = Date.now();

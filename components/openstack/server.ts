@@ -137,8 +137,6 @@ export class NovaServer extends pulumi.ComponentResource {
         // `ha-cluster verify --repair` attaches a recreated port to a server that is kept; a recreated server gets the
         // current ports.
         ignoreChanges: [
-          // Set only by program/cloud/retiredFlavors.ts.
-          "tags",
           ...(args.mayRecreate ? [] : CREATE_ONLY_INSTANCE_INPUTS),
           ...(args.held && !args.mayRecreate ? ["networks"] : []),
           ...(args.defersResize ? ["flavorName"] : []),

@@ -1,6 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cinder } from "../../clients/openstack/cinder";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
+import { canRegisterHooks } from "../../components/canRegisterHooks";
 import type { ServerResource } from "../../core/diff/deployed";
 
 /**
@@ -24,19 +25,15 @@ export function guardReplacements(
     if (await existsInCloud(resource, await openSession())) throw new pulumi.RunError(describeRefusal(resource));
     await checkRecreation(resource);
   };
-  const beforeCreate = resources.length > 0 ? createHooks("refuse-unplanned-replacement", refuseIfExists, true) : [];
+  const beforeCreate =
+    resources.length > 0 && canRegisterHooks()
+      ? [new pulumi.ResourceHook("refuse-unplanned-replacement", refuseIfExists, { onDryRun: true })]
+      : [];
   return (declared) =>
     find(declared) && {
       props: declared.props,
       opts: pulumi.mergeOptions(declared.opts, { deleteBeforeReplace: false, hooks: { beforeCreate } }),
     };
-}
-
-/** Returns a list with one hook, or an empty list under Pulumi's mocks, which cannot register hooks. */
-export function createHooks(name: string, run: pulumi.ResourceHookFunction, onDryRun: boolean): pulumi.ResourceHook[] {
-  return "registerErrorHook" in (pulumi.runtime.getMonitor() ?? {})
-    ? [new pulumi.ResourceHook(name, run, { onDryRun })]
-    : [];
 }
 
 async function existsInCloud({ kind, id }: ServerResource, session: CloudSession): Promise<boolean> {

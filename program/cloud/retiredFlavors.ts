@@ -2,9 +2,9 @@ import * as pulumi from "@pulumi/pulumi";
 import { Nova } from "../../clients/openstack/nova";
 import type { CloudSession } from "../../clients/openstack/session";
 import { INSTANCE_TYPE } from "../../clients/pulumi/resources";
+import { canRegisterHooks } from "../../components/canRegisterHooks";
 import type { Change, CloudFacts } from "../../core/diff/change";
 import type { Deployed } from "../../core/diff/deployed";
-import { createHooks } from "./guardReplacements";
 
 /*
  * When a server's flavor has been deleted, the OpenStack provider reads the flavor's name as empty, and then replaces
@@ -41,20 +41,21 @@ export function keepRetiredFlavors(
   openSession: () => Promise<CloudSession>,
 ): pulumi.ResourceTransformation {
   return ({ type, name, props, opts }) => {
-    const pair = type === INSTANCE_TYPE ? onRetiredFlavor.find(({ planned }) => planned.id === name) : undefined;
-    if (!pair) return undefined;
+    if (type !== INSTANCE_TYPE) return undefined;
+    const ignoring = (...ignoreChanges: string[]) => pulumi.mergeOptions(opts, { ignoreChanges });
+    const pair = onRetiredFlavor.find(({ planned }) => planned.id === name);
+    if (!pair) return { props, opts: ignoring("tags") };
     const { planned, current } = pair;
-    const options = pulumi.mergeOptions(opts, { ignoreChanges: ["flavorName"] });
     if (planned.flavor === current.flavor || postponed.some((each) => each.planned.id === name))
-      return { props, opts: options };
+      return { props, opts: ignoring("tags", "flavorName") };
     const resize = async (): Promise<void> => new Nova(await openSession()).resize(current.machine, planned.flavor!);
-    // The new tag causes an update. The hook runs before it, and the provider reads the new flavor after it.
+    // The new tag causes an update, and later runs ignore it. The hook runs before the update, and the provider reads
+    // the new flavor after it.
     return {
       props: { ...props, tags: [`ha-cluster-resize-${run}`] },
-      opts: {
-        ...pulumi.mergeOptions(options, { hooks: { beforeUpdate: createHooks(`${name}-resize`, resize, false) } }),
-        ignoreChanges: options.ignoreChanges!.filter((key) => key !== "tags"),
-      },
+      opts: pulumi.mergeOptions(ignoring("flavorName"), {
+        hooks: { beforeUpdate: canRegisterHooks() ? [new pulumi.ResourceHook(`${name}-resize`, resize)] : [] },
+      }),
     };
   };
 }
