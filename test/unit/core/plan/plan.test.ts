@@ -146,21 +146,24 @@ describe("VRRP", () => {
 
   test("a healthy backup outranks a failing or demoted master, and no backup outranks a healthy master", () => {
     const balancers = createPlan(specOf(dualStack())).loadBalancers;
-    const weight = Object.fromEntries(balancers[0]!.syncGroup.scripts.map((each) => [each.name, each.weight]));
+    const { scripts, files } = balancers[0]!.syncGroup;
+    const weight = Object.fromEntries([...scripts, ...files].map((each) => [each.name, each.weight]));
     const highest = Math.max(...balancers.map((each) => each.basePriority));
     const lowest = Math.min(...balancers.map((each) => each.basePriority));
     assert.ok(lowest + weight.master! > highest);
-    assert.ok(highest + weight.master! + weight.haproxy! < lowest);
-    assert.ok(highest + weight.master! + weight.network! < lowest);
+    assert.ok(highest + weight.master! + weight.degraded! < lowest);
     assert.ok(highest + weight.master! + weight.maintenance! < lowest);
   });
 
   test("a draining backup ranks below all healthy load balancers and above failing ones", () => {
     const balancers = createPlan(specOf(dualStack())).loadBalancers;
-    const weight = Object.fromEntries(balancers[0]!.syncGroup.scripts.map((each) => [each.name, each.weight]));
+    const { scripts, files } = balancers[0]!.syncGroup;
+    const weight = Object.fromEntries([...scripts, ...files].map((each) => [each.name, each.weight]));
     const bases = balancers.map((each) => each.basePriority);
-    assert.ok(Math.max(...bases) + weight.draining! < Math.min(...bases));
-    assert.ok(Math.min(...bases) + weight.draining! > Math.max(...bases) + weight.haproxy!);
+    assert.ok(Math.max(...bases) + weight["draining-standby"]! < Math.min(...bases));
+    assert.ok(
+      Math.min(...bases) + weight["draining-standby"]! > Math.max(...bases) + weight.master! + weight.degraded!,
+    );
   });
 });
 

@@ -52,7 +52,8 @@ test("storage is refused in a cloud without Cinder", async () => {
 });
 
 test("storage is refused if the catalog lists Cinder only as block-storage, unless no volume changes", async () => {
-  const cloud = { ...session, endpoint: (type: string) => (type === "block-storage" ? "cinder" : "") } as CloudSession;
+  const cloud = Object.create(session) as CloudSession;
+  cloud.endpoint = (type) => (type === "block-storage" ? "cinder" : "");
   assert.deepEqual(await check({ size: 2 }, 0, cloud), ["storage"]);
   assert.deepEqual(await check({ size: 2 }, 1, cloud), ["storage"]);
   assert.deepEqual(await check({ size: 2 }, 2, cloud), []);
