@@ -10,6 +10,7 @@ import { VIP } from "../test/daemons/harness/haproxySandbox";
 import { findImage } from "../test/machines/harness/image";
 import { ipv4Only, specOf } from "../test/support/specs";
 import { describeBenchmarkEnvironment } from "./facts";
+import { HAND_WRITTEN_LOGGING } from "./handWrittenLogging";
 import { computeMinMedianMax, formatMarkdownTable, formatMedianAndRange } from "./report";
 
 /*
@@ -46,7 +47,6 @@ const DEFAULTS_SECTION = `defaults
 `;
 
 const HAND_WRITTEN_CONFIG = `global
-    log 127.0.0.1:${ACCESS_LOG_PORT} len 4096 format raw local0
     chroot /var/lib/haproxy
     ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
@@ -54,14 +54,7 @@ const HAND_WRITTEN_CONFIG = `global
 ${DEFAULTS_SECTION}frontend web-in
     bind ${VIP}:80
     bind ${VIP}:443 ssl crt /etc/haproxy/certs/www.pem alpn h2,http/1.1
-    log global
-    unique-id-format %[uuid]
-    unique-id-header X-Request-ID
-    capture request header Host len 255
-    capture request header Referer len 1024
-    capture request header User-Agent len 512
-    log-format "%Ts%ms %ST %ci %{+Q,+E}r %B %Ta %b %s %ts %ID %{+Q,+E}hrl"
-    option forwardfor
+${HAND_WRITTEN_LOGGING}    option forwardfor
     default_backend web
 backend web
     balance roundrobin

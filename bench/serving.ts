@@ -6,6 +6,7 @@ import { type ClusterSettings, renderCluster } from "../test/machines/serving/ha
 import { RELEASE_WITHOUT_PROXY, renderWithRelease } from "../test/machines/serving/harness/renderWithRelease";
 import { buildServingStack, ServingCluster, SITE_URL, WORKERS } from "../test/machines/serving/harness/servingCluster";
 import { describeBenchmarkEnvironment } from "./facts";
+import { HAND_WRITTEN_LOGGING } from "./handWrittenLogging";
 import { computeMinMedianMax, formatMarkdownTable, formatMedianAndRange } from "./report";
 
 /*
@@ -22,19 +23,16 @@ const PATHS = { [`${PAGE_MS} ms page`]: `/?${PAGE_MS}`, "trivial page": "/", "10
 function renderHandWrittenConfig({ appServers }: Plan): string {
   const servers = appServers.filter(({ group }) => group === "app");
   return `global
-    log /dev/log local0
     chroot /var/lib/haproxy
     stats socket /run/haproxy/admin.sock level admin
 defaults
     mode http
-    log global
     timeout connect 3s
     timeout client 60s
     timeout server 60s
 frontend web-in
     bind :80
-    option httplog
-    option forwardfor
+${HAND_WRITTEN_LOGGING}    option forwardfor
     http-request set-header X-Forwarded-Proto http
     default_backend web
 backend web
