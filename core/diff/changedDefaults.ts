@@ -22,7 +22,7 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
     before: /^(?!.*error-log-format).*\nfrontend /s,
     after: /set-header X-Request-ID %\[unique-id\]\n/,
     message:
-      "access log: requests go to `ha-cluster logs --requests` instead of the journal, and the load balancer replaces any X-Request-ID header with its own; `haproxy.accessLogDays` sets the retention, and 0 turns both off",
+      "access log: requests go to `ha-cluster logs --requests` instead of the journal, and the load balancer overwrites any X-Request-ID header with its own; `haproxy.accessLogDays` sets the retention, and 0 turns both off",
   },
   {
     path: "/etc/ha-cluster/asset-folders",
