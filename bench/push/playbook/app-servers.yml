@@ -14,6 +14,8 @@
 
     - ansible.builtin.import_tasks: tasks/system.yml
 
+    - ansible.builtin.import_tasks: tasks/client.yml
+
     - ansible.builtin.import_tasks: tasks/units.yml
 
     - name: Environment

@@ -14,6 +14,8 @@
 
     - ansible.builtin.import_tasks: tasks/system.yml
 
+    - ansible.builtin.import_tasks: tasks/client.yml
+
     - name: MariaDB and Galera
       ansible.builtin.copy:
         src: "{{ tree }}/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf"
