@@ -18,9 +18,10 @@ const LAYERS = [
   "core/base",
 ];
 
-/** The index in LAYERS of the layer that contains a path, or -1. */
+/** The index in LAYERS of the layer that contains a path, or -1. A tier's render/ folder belongs to core/render. */
 function findLayer(path) {
-  return LAYERS.findIndex((layer) => `${relative(import.meta.dirname, path)}/`.startsWith(`${layer}/`));
+  const folder = `${relative(import.meta.dirname, path)}/`.replace(/^core\/tiers\/\w+\/render\//, "core/render/");
+  return LAYERS.findIndex((layer) => folder.startsWith(`${layer}/`));
 }
 
 /** A file may import only from its own layer and the layers below it. Files in core/ may not import Pulumi. */

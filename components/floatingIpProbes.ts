@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { PlannedLoadBalancer } from "../core/plan/plan";
-import { renderFloatingIpTargets } from "../core/render/monitoring";
+import { renderFloatingIpTargets } from "../core/tiers/monitoring/render/files";
 import { FLOATING_IP_TARGETS_FILE } from "../core/tiers/monitoring/monitoring";
 import type { ClusterContext } from "./context";
 import type { Machine } from "./machines/machine";

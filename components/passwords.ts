@@ -10,7 +10,7 @@ import type { OpenStackMachines } from "./machines/openstack";
 import type { SshConnection } from "./machines/machine";
 import { setDatabaseUserPasswords } from "./oneTimeCommands";
 import { withTimeout, declareOneTimeCommand } from "./remote";
-import { renderAcceptedPasswords } from "../core/render/stores";
+import { renderAcceptedPasswords } from "../core/tiers/store/render/files";
 import { getStoreDefinition } from "../core/tiers/store/stores";
 import type { PasswordRotationStep } from "../core/diff/deployed";
 import type { PlannedAndDeployedServer } from "../core/diff/matched";

@@ -1,6 +1,6 @@
 import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import type { ClusterSummary } from "../../core/plan/describe";
-import { renderPrometheusYaml } from "../../core/render/monitoring";
+import { renderPrometheusYaml } from "../../core/tiers/monitoring/render/files";
 import { MONITORING_PORTS } from "../../core/tiers/monitoring/monitoring";
 import { buildRuleGroups } from "../../core/tiers/monitoring/rules";
 import { buildExternalScrapeConfigs } from "../../core/tiers/monitoring/scrapeConfigs";

@@ -14,10 +14,10 @@ import { PROXY_CONFIG_PATHS, PROXY_UNIT } from "../tiers/app/proxy/proxyFiles";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { DATABASE_ENGINES } from "../tiers/database/engines";
 import { needsSampleAppRestart } from "../tiers/app/samples";
-import { renderStoreConfigFiles } from "../render/stores";
+import { renderStoreConfigFiles } from "../tiers/store/render/files";
 import { getStoreDefinition, describeMajorityLoss } from "../tiers/store/stores";
 import { parseDatabaseTlsLevel } from "../tiers/database/tls";
-import { SHARED_FOLDERS_FILE } from "../render/app/sharedFolders";
+import { SHARED_FOLDERS_FILE } from "../tiers/app/render/sharedFolders";
 
 const APP_RESTART_FILES = [
   "/etc/systemd/system/app.service",

@@ -1,5 +1,5 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
-import { renderAppEnvironment } from "../render/app/files";
+import { renderAppEnvironment } from "../tiers/app/render/files";
 import { bundleFiles } from "../render/bundle";
 import { renderInternalServerFiles } from "../render/files";
 import { applyBundleDiff, fileInBundle } from "./files";

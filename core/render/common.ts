@@ -6,7 +6,7 @@ import { DRAIN_SYSTEMD_UNIT, RELAY_SYSTEMD_UNIT } from "./relay";
 import type { ScriptsWithRoles, ServerRolesByScript } from "./scripts";
 import { TICKLE_UNIT_FILE } from "./tickle";
 import { renderAutoUpgradeExclusions } from "./updates";
-import { renderReleaseTransferService } from "./app/files";
+import { renderReleaseTransferService } from "../tiers/app/render/files";
 import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";
 import { HAPROXY_TIMERS } from "../plan/timers";
 import { renderProxyFiles } from "../tiers/app/proxy/proxyFiles";

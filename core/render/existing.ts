@@ -9,7 +9,7 @@ import { type ConfigFile, file } from "../base/file";
 import { renderCheckerFiles } from "./checker";
 import { renderCertificateLists } from "./haproxy";
 import { VRRP_PASSWORD_FILE } from "./keepalived";
-import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "./app/environment";
+import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "../tiers/app/render/environment";
 import { loadBalancerInterfaceStanzas, renderInterfaceAddressList, renderInterfaceStanzas } from "./network";
 import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
 import { PROXIED_APP_ENDPOINT } from "../tiers/app/proxy/proxySettings";

@@ -14,7 +14,7 @@ import { renderSandboxDropIn, HAPROXY_SANDBOX_OVERRIDES, KEEPALIVED_SANDBOX_OVER
 import { planConnectivityMonitors } from "../plan/writerWatches";
 import { renderConnectivityMonitorUnit } from "../tiers/elected/elected";
 import { renderCheckerFiles } from "./checker";
-import { renderDeployJumpFiles, renderDeployKeyFiles } from "./deployKeys";
+import { renderDeployJumpFiles, renderDeployKeyFiles } from "../tiers/app/render/deployKeys";
 import { renderHostIpv6Files, selectExistingHostFiles } from "./existing";
 import { renderCertificateLists, renderHaproxy } from "./haproxy";
 import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "./logins";
@@ -55,7 +55,7 @@ import {
   APP_DATABASE_CREDENTIALS_FILE,
   DATABASE_CA_FILE,
   URL_TEMPLATES_FILE,
-} from "./app/environment";
+} from "../tiers/app/render/environment";
 import { databaseUrlTemplates, storeUrlTemplates } from "../tiers/app/connectionUrls";
 import { isTlsLevelAtLeast } from "../tiers/database/tls";
 import {
@@ -65,11 +65,11 @@ import {
   renderAppPeerAddresses,
   renderReleaseSettingsFiles,
   renderAppHelperUnits,
-} from "./app/files";
+} from "../tiers/app/render/files";
 import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";
-import { renderGracefulStopFiles } from "./app/gracefulStop";
-import { renderJobFiles } from "./app/jobs";
-import { renderWorkerUnits } from "./app/workers";
+import { renderGracefulStopFiles } from "../tiers/app/render/gracefulStop";
+import { renderJobFiles } from "../tiers/app/render/jobs";
+import { renderWorkerUnits } from "../tiers/app/render/workers";
 import { renderRuntimeFiles, getAppRuntime } from "../tiers/app/runtimes";
 import { renderBackupConfigFiles, renderBackupSecretFiles } from "../tiers/backup/files";
 import { type DatabaseCluster, requireDatabaseCluster, getDatabaseNode } from "../tiers/database/cluster";
@@ -80,18 +80,18 @@ import {
   renderStoreServerFiles,
   type StorePasswords,
   renderStoreSecretFiles,
-} from "./stores";
+} from "../tiers/store/render/files";
 import { getStoreDefinition } from "../tiers/store/stores";
 import { firewallZoneOf } from "../plan/firewall";
 import { renderDatabaseUserFiles, renderDatabaseUserPasswordFiles } from "../tiers/database/users/users";
 import type { Secrets } from "../config/spec";
 import { renderWitnessFiles } from "../tiers/database/witness";
 import { STORAGE_HELD_PACKAGES, STORAGE_SERVICES } from "../tiers/storage/storage";
-import { renderSharedFolderFiles } from "./app/sharedFolders";
-import { renderStorageSecretFiles, renderStorageServerFiles } from "./storage/files";
+import { renderSharedFolderFiles } from "../tiers/app/render/sharedFolders";
+import { renderStorageSecretFiles, renderStorageServerFiles } from "../tiers/storage/render/files";
 import { renderBackendFiles } from "./backendOptions";
 import { renderOwnConfigFiles, renderOwnSecretFiles } from "./ownConfig";
-import { renderMonitoringFiles } from "./monitoring";
+import { renderMonitoringFiles } from "../tiers/monitoring/render/files";
 import { MONITORING_PORTS } from "../tiers/monitoring/monitoring";
 
 const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";

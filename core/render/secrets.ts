@@ -3,7 +3,7 @@ import { renderAcmeSecretFiles } from "./acme";
 import type { Secrets } from "../config/spec";
 import type { Plan, PlannedServer } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
-import { renderDatabaseTlsFiles } from "./databaseTls";
+import { renderDatabaseTlsFiles } from "../tiers/database/render/tls";
 import { renderRoleSecretFiles } from "./files";
 import { renderCredentialFiles } from "./backendOptions";
 import { renderReceiverFiles } from "../tiers/monitoring/alertmanager";

@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { runViaAnyJumpHost } from "../../clients/ssh/anyJumpHost";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { quoteForShell } from "../../core/base/shell";
-import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../core/render/app/sharedFolders";
+import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../core/tiers/app/render/sharedFolders";
 import { formatRemoteShell, requireRsync, type RsyncResult, runRsync } from "./runRsync";
 
 const PROGRESS_INTERVAL_MS = 5000;

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { createPlan } from "../../core/plan/plan";
-import { renderPacemakerConfig } from "../../core/render/storage/pacemaker";
+import { renderPacemakerConfig } from "../../core/tiers/storage/render/pacemaker";
 import { temporaryFolder } from "../support/folder";
 import { dualStack, specOf } from "../support/specs";
 

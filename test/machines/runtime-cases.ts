@@ -8,7 +8,7 @@ import { until } from "../../clients/poll";
 import { createPlan, type PlannedAppServer } from "../../core/plan/plan";
 import { bundleFiles } from "../../core/render/bundle";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../core/render/files";
-import { DATABASE_PASSWORD_FILE } from "../../core/render/app/environment";
+import { DATABASE_PASSWORD_FILE } from "../../core/tiers/app/render/environment";
 import { PROXY_UNIT } from "../../core/tiers/app/proxy/proxyFiles";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
 import { RELEASES } from "../support/sampleReleases";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
-import { renderSharedFolderFiles, SHARED_MOUNT_POINT } from "../../core/render/app/sharedFolders";
+import { renderSharedFolderFiles, SHARED_MOUNT_POINT } from "../../core/tiers/app/render/sharedFolders";
 import { bundleFiles } from "../../core/render/bundle";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
 import { allowSampleApp, type App, APP_GROUP, appFiles, bootApp, pushApp } from "./harness/apps";

@@ -2,7 +2,7 @@ import type { Problem } from "../../config/problems";
 import { formatKeyPath, formatNameList } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
 import type { StoragePlan } from "../../plan/servers";
-import { SHARED_FOLDERS_FILE } from "../../render/app/sharedFolders";
+import { SHARED_FOLDERS_FILE } from "../../tiers/app/render/sharedFolders";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { fileInBundle } from "../files";

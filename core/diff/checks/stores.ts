@@ -9,7 +9,7 @@ import type { VendorSettings } from "../../tiers/store/vendor";
 import { changedFiles } from "../files";
 import { PINNED_PACKAGES_PATH } from "../../base/file";
 import { bundleFiles } from "../../render/bundle";
-import { renderStoreConfigFiles } from "../../render/stores";
+import { renderStoreConfigFiles } from "../../tiers/store/render/files";
 
 /**
  * Checks the removal of a whole data store. The removal requires `mayDelete`, and no application may still use the

@@ -1,6 +1,6 @@
 import type { Role } from "../../../core/plan/servers";
 import { ACME_SHARE_SERVICE, ACME_TIMER } from "../../../core/render/acme";
-import { DATABASE_PASSWORD_FILE } from "../../../core/render/app/environment";
+import { DATABASE_PASSWORD_FILE } from "../../../core/tiers/app/render/environment";
 import { CHECKER_SERVICE } from "../../../core/render/checker";
 import { TICKLE_SERVICE } from "../../../core/render/tickle";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../../core/tiers/daemon";

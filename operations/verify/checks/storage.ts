@@ -1,5 +1,5 @@
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../../core/render/app/sharedFolders";
+import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../../core/tiers/app/render/sharedFolders";
 import { DRBD_RESOURCE, STORAGE_MOUNT_POINT } from "../../../core/tiers/storage/storage";
 import { createRedeployFinding, type Finding } from "../finding";
 import type { MachineFacts } from "../gather/facts";

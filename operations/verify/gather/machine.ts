@@ -12,7 +12,7 @@ import type { InspectedServer } from "../checks/vrrp";
 import { listDaemons } from "../checks/daemons";
 import { getDeployedSysctls } from "../checks/network";
 import { hasSharedFolders } from "../checks/storage";
-import { SHARED_MOUNT_POINT } from "../../../core/render/app/sharedFolders";
+import { SHARED_MOUNT_POINT } from "../../../core/tiers/app/render/sharedFolders";
 import { listVersionCheckedPackages } from "../checks/system";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type MachineFacts, parseMachineFacts } from "./facts";

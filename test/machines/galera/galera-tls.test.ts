@@ -5,7 +5,7 @@ import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec";
 import { readNodeFiles, readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderDatabaseTlsFiles } from "../../../core/render/databaseTls";
+import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";

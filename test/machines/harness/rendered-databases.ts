@@ -13,7 +13,7 @@ import {
 } from "../../../core/plan/plan";
 import { recoverDatabase } from "../../../operations/recover/database";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderDatabaseTlsFiles } from "../../../core/render/databaseTls";
+import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { renderDatabaseSecretFiles, renderServerFiles } from "../../../core/render/files";
 import type { BackupSecrets } from "../../../core/tiers/backup/backup";

@@ -12,7 +12,7 @@ import {
   renderAcceptedPasswords,
   type StorePasswords,
   renderStoreSecretFiles,
-} from "../../../core/render/stores";
+} from "../../../core/tiers/store/render/files";
 import { getStoreDefinition, storeEnvironmentVariableName } from "../../../core/tiers/store/stores";
 import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
 import { SAMPLES } from "../../support/samples";

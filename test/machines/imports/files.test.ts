@@ -5,7 +5,7 @@ import { after, before, test } from "node:test";
 import { execOrThrow } from "../../../clients/exec";
 import { until } from "../../../clients/poll";
 import { Fleet } from "../../../clients/ssh/fleet";
-import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../../core/render/app/sharedFolders";
+import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../../core/tiers/app/render/sharedFolders";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { type FileImportOptions, importFiles } from "../../../operations/storage/importFiles";
 import { temporaryFolder } from "../../support/folder";

@@ -5,7 +5,7 @@ import { until } from "../../../clients/poll";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderServerFiles } from "../../../core/render/files";
-import { renderFloatingIpTargets } from "../../../core/render/monitoring";
+import { renderFloatingIpTargets } from "../../../core/tiers/monitoring/render/files";
 import { renderServerSecrets } from "../../../core/render/secrets";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { FLOATING_IP_TARGETS_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring";

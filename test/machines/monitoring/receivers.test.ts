@@ -7,7 +7,7 @@ import { ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
 import { quoteForShell } from "../../../core/base/shell";
 import { validateAndPlan } from "../../../core/plan/load";
-import { renderMonitoringFiles } from "../../../core/render/monitoring";
+import { renderMonitoringFiles } from "../../../core/tiers/monitoring/render/files";
 import { ALERTMANAGER_CONFIG_FILE, renderReceiverFiles } from "../../../core/tiers/monitoring/alertmanager";
 import { PROMETHEUS_CONFIG_FILE } from "../../../core/tiers/monitoring/monitoring";
 import { type AlertReceivers, listReceivers } from "../../../core/tiers/monitoring/receivers";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { renderPrometheusYaml } from "../../../core/render/monitoring";
+import { renderPrometheusYaml } from "../../../core/tiers/monitoring/render/files";
 import { ALERT_RULES, buildRuleGroups, UNCHECKED_PROBES } from "../../../core/tiers/monitoring/rules";
 import { OverlayRoot } from "../../daemons/harness/overlayRoot";
 import { findImage, OS_RELEASE } from "../harness/image";

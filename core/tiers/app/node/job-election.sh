@@ -6,7 +6,7 @@
 # Do not rename "peer", "claimed", "running" or "started" in the agent's response: peers with older scripts parse them.
 set -eu
 
-JOB_SETTINGS=/etc/ha-cluster/job-settings # see render/app/jobs.ts
+JOB_SETTINGS=/etc/ha-cluster/job-settings # see ../render/jobs.ts
 # The script installer also loads this file on a new server, where these files do not exist yet.
 OWN_ADDRESS=$(setting /etc/ha-cluster/app.env LISTEN_ADDRESS 2>/dev/null) || :
 AGENT_PORT=$(setting $JOB_SETTINGS AGENT_PORT 2>/dev/null) || :

@@ -2,7 +2,7 @@
 # The role hooks of a storage server. Sourced by roles.sh. Pacemaker makes all failover decisions.
 set -eu
 
-STORAGE_SETTINGS=/etc/ha-cluster/storage # see render/storage/files.ts
+STORAGE_SETTINGS=/etc/ha-cluster/storage # see ../render/files.ts
 # Patterns for the XML output of crm_mon.
 AVAILABLE_NODE_PATTERN='<node .* online="true" standby="false" .* maintenance="false" pending="false" unclean="false" .*shutdown="false"'
 OFFLINE_NODE_PATTERN='<node .* online="false"'

@@ -22,7 +22,7 @@
 #   NAME_apply_passwords [only]  applies STORE_SECRETS and STORE_EXTRA_PASSWORDS. "only" revokes all other passwords
 set -eu
 
-STORE_FACTS=/etc/ha-cluster/store           # this store server's settings; see render/stores.ts
+STORE_FACTS=/etc/ha-cluster/store           # this store server's settings; see ../render/files.ts
 STORE_SECRETS=/etc/ha-cluster/secrets/store # defines CLIENT_PASSWORD and PEER_PASSWORD
 # shellcheck disable=SC2034 # used by kind-*.sh
 STORE_EXTRA_PASSWORDS=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS and OTHER_PEER_PASSWORDS, during a rotation

@@ -1,6 +1,6 @@
 #!/bin/sh
 # store-passwords.sh <PASSWORDS: makes this server accept the pushed passwords and those on standard input, and revokes
-# all others. render/stores.ts defines the input format.
+# all others. ../render/files.ts defines the input format.
 set -eu
 umask 077
 trap '' HUP PIPE

@@ -1,7 +1,7 @@
 import { ENCRYPTED_PLACEHOLDER, EncryptedSecret } from "../../../../core/base/encrypted";
 import { validate } from "../../../../core/config/validate";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
-import { renderSharedFolderFiles } from "../../../../core/render/app/sharedFolders";
+import { renderSharedFolderFiles } from "../../../../core/tiers/app/render/sharedFolders";
 import { bundleFiles } from "../../../../core/render/bundle";
 import { renderAppServerFiles, renderLoadBalancerFiles } from "../../../../core/render/files";
 import { renderHaproxy } from "../../../../core/render/haproxy";

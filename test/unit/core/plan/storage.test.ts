@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { checkAddresses } from "../../../../core/plan/lint/addresses";
 import { createPlan } from "../../../../core/plan/plan";
-import { renderNfsFiles } from "../../../../core/render/storage/nfs";
+import { renderNfsFiles } from "../../../../core/tiers/storage/render/nfs";
 import { SAMPLES } from "../../../support/samples";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 

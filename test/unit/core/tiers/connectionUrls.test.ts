@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createPlan } from "../../../../core/plan/plan";
-import { renderEnvironmentFiles, URL_TEMPLATES_FILE } from "../../../../core/render/app/environment";
+import { renderEnvironmentFiles, URL_TEMPLATES_FILE } from "../../../../core/tiers/app/render/environment";
 import { renderRoleSecretFiles } from "../../../../core/render/files";
 import { dualStack, specOf } from "../../../support/specs";
 

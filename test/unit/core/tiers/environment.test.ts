@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
-import { renderEnvironmentFiles, renderEnvironmentVariables } from "../../../../core/render/app/environment";
+import { renderEnvironmentFiles, renderEnvironmentVariables } from "../../../../core/tiers/app/render/environment";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 

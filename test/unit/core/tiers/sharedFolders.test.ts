@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createPlan } from "../../../../core/plan/plan";
-import { renderSharedFolderFiles } from "../../../../core/render/app/sharedFolders";
+import { renderSharedFolderFiles } from "../../../../core/tiers/app/render/sharedFolders";
 import { renderRuntimeFiles } from "../../../../core/tiers/app/runtimes";
 import { dualStack, specOf } from "../../../support/specs";
 

@@ -12,7 +12,7 @@ import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan } from "../../../../core/plan/plan";
 import { ROLES } from "../../../../core/plan/servers";
-import { renderDatabaseTlsFiles } from "../../../../core/render/databaseTls";
+import { renderDatabaseTlsFiles } from "../../../../core/tiers/database/render/tls";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { galera } from "../../../../core/tiers/database/galera/galera";
 import { DATABASE_TLS_LEVELS } from "../../../../core/tiers/database/tls";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createPlan } from "../../../../core/plan/plan";
-import { APP_OOM_POLICY_FILE, renderAppUnit } from "../../../../core/render/app/files";
+import { APP_OOM_POLICY_FILE, renderAppUnit } from "../../../../core/tiers/app/render/files";
 import { renderRuntimeFiles, RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { dualStack, specOf } from "../../../support/specs";
 

@@ -5,7 +5,7 @@ import { formatProblems } from "../../../../core/config/problems";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { createPlan } from "../../../../core/plan/plan";
 import { planConnectivityMonitors } from "../../../../core/plan/writerWatches";
-import { storePasswordVariables } from "../../../../core/render/stores";
+import { storePasswordVariables } from "../../../../core/tiers/store/render/files";
 import { mongodb } from "../../../../core/tiers/store/mongodb/mongodb";
 import { type ChangeCase, findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK } from "../../../support/changes";
 import { scaledRunCount, fc } from "../../../support/randomCases";

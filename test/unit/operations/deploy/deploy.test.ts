@@ -5,7 +5,7 @@ import { after, test } from "node:test";
 import { execOrThrow } from "../../../../clients/exec";
 import { buildSshAccess } from "../../../../clients/pulumi/sshAccess";
 import { createPlan } from "../../../../core/plan/plan";
-import { renderDeployJumpFiles, renderDeployKeyFiles } from "../../../../core/render/deployKeys";
+import { renderDeployJumpFiles, renderDeployKeyFiles } from "../../../../core/tiers/app/render/deployKeys";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { createDeployTarget, readDeployTarget } from "../../../../operations/deploy/deployTarget";
 import { readLocalRelease } from "../../../../operations/deploy/readLocalRelease";

@@ -1,20 +1,20 @@
 import { Document, isCollection, isScalar, visit } from "yaml";
-import { type ConfigFile, file } from "../base/file";
-import { formatEndpoint } from "../config/ip";
-import type { FloatingIps } from "../config/spec";
-import { planServiceProbes } from "../plan/serviceProbes";
-import { listServers, type Plan, type PlannedLoadBalancer, type PlannedServer } from "../plan/plan";
-import { PROXY_RUNTIME_FOLDER } from "../tiers/app/proxy/proxySettings";
-import { MESSAGE_TEMPLATE_FILE } from "../tiers/monitoring/alertmanager";
-import { MONITORING_DIR, MONITORING_PORTS, PROMETHEUS_CONFIG_FILE } from "../tiers/monitoring/monitoring";
-import { buildRuleGroups } from "../tiers/monitoring/rules";
+import { type ConfigFile, file } from "../../../base/file";
+import { formatEndpoint } from "../../../config/ip";
+import type { FloatingIps } from "../../../config/spec";
+import { planServiceProbes } from "../../../plan/serviceProbes";
+import { listServers, type Plan, type PlannedLoadBalancer, type PlannedServer } from "../../../plan/plan";
+import { PROXY_RUNTIME_FOLDER } from "../../app/proxy/proxySettings";
+import { MESSAGE_TEMPLATE_FILE } from "../alertmanager";
+import { MONITORING_DIR, MONITORING_PORTS, PROMETHEUS_CONFIG_FILE } from "../monitoring";
+import { buildRuleGroups } from "../rules";
 import {
   buildInternalScrapeConfigs,
   buildProbeTargetGroups,
   type MonitoredCluster,
   PROBE_MODULES,
-} from "../tiers/monitoring/scrapeConfigs";
-import { BLACKBOX_CONFIG_FILE, renderAlertingUnits, renderExporterUnits } from "../tiers/monitoring/units";
+} from "../scrapeConfigs";
+import { BLACKBOX_CONFIG_FILE, renderAlertingUnits, renderExporterUnits } from "../units";
 
 const RULES_FILE = `${MONITORING_DIR}/rules.yml`;
 

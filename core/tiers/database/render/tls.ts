@@ -1,9 +1,9 @@
-import { type ConfigFile, file, secretFile } from "../base/file";
-import type { Plan } from "../plan/plan";
-import type { Role } from "../plan/servers";
-import type { DerivedSecrets } from "../secrets/derive";
-import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tiers/database/tls";
-import { DATABASE_CA_FILE } from "./app/environment";
+import { type ConfigFile, file, secretFile } from "../../../base/file";
+import type { Plan } from "../../../plan/plan";
+import type { Role } from "../../../plan/servers";
+import type { DerivedSecrets } from "../../../secrets/derive";
+import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tls";
+import { DATABASE_CA_FILE } from "../../app/render/environment";
 
 type DatabaseCertificates = Pick<DerivedSecrets, "databaseCaCertificate" | "databaseCertificates">;
 

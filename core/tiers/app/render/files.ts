@@ -1,21 +1,21 @@
-import { RELEASE_TRANSFER_PORT } from "../../config/spec";
-import type { DatabaseCluster } from "../../tiers/database/cluster";
-import { getDatabaseEngine } from "../../tiers/database/engines";
-import type { PlannedAppServer } from "../../plan/plan";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { renderSystemdSandbox } from "../../base/confinement";
+import { RELEASE_TRANSFER_PORT } from "../../../config/spec";
+import type { DatabaseCluster } from "../../database/cluster";
+import { getDatabaseEngine } from "../../database/engines";
+import type { PlannedAppServer } from "../../../plan/plan";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
+import { renderSystemdSandbox } from "../../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
-import { RELEASE_RETENTION_PATH, MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../../tiers/app/release";
-import { getAppRuntime } from "../../tiers/app/runtimes";
-import { planAppService } from "../../tiers/app/entryPoint";
-import { renderAppOptionFiles } from "../../tiers/app/optionFiles";
-import { renderAssetFiles } from "../../tiers/app/assets";
-import { renderSmtpFiles } from "../../tiers/app/smtp";
-import { DATABASE_SHARE_FILE, withWorkerSizing } from "../../tiers/app/capacity";
-import { PROXIED_APP_ENVIRONMENT_FILE, PROXY_UNIT, renderProxyFiles } from "../../tiers/app/proxy/proxyFiles";
-import { PROXIED_APP_ENDPOINT } from "../../tiers/app/proxy/proxySettings";
-import { isTlsLevelAtLeast } from "../../tiers/database/tls";
-import { HAPROXY_AGENT_UNIT_FILE } from "../../tiers/app/agent";
+import { RELEASE_RETENTION_PATH, MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../release";
+import { getAppRuntime } from "../runtimes";
+import { planAppService } from "../entryPoint";
+import { renderAppOptionFiles } from "../optionFiles";
+import { renderAssetFiles } from "../assets";
+import { renderSmtpFiles } from "../smtp";
+import { DATABASE_SHARE_FILE, withWorkerSizing } from "../capacity";
+import { PROXIED_APP_ENVIRONMENT_FILE, PROXY_UNIT, renderProxyFiles } from "../proxy/proxyFiles";
+import { PROXIED_APP_ENDPOINT } from "../proxy/proxySettings";
+import { isTlsLevelAtLeast } from "../../database/tls";
+import { HAPROXY_AGENT_UNIT_FILE } from "../agent";
 
 /**
  * Renders the application's systemd unit. role-app-server.sh reads the runtime's name from the unit's `Description=`.

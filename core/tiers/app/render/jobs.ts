@@ -1,11 +1,11 @@
-import { renderSystemdSandbox } from "../../base/confinement";
-import { parseCronSchedule } from "../../base/cron";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { quoteSystemdArgument } from "../../base/shell";
-import { METRICS_PORT } from "../../plan/haproxy";
-import type { Plan } from "../../plan/plan";
-import type { AppServer } from "../../plan/servers";
-import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent";
+import { renderSystemdSandbox } from "../../../base/confinement";
+import { parseCronSchedule } from "../../../base/cron";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
+import { quoteSystemdArgument } from "../../../base/shell";
+import { METRICS_PORT } from "../../../plan/haproxy";
+import type { Plan } from "../../../plan/plan";
+import type { AppServer } from "../../../plan/servers";
+import { HAPROXY_AGENT_PORT } from "../agent";
 import { APP_RESOURCE_LIMITS } from "./environment";
 
 /** Renders a timer and a service for each scheduled job, and the settings that run-job.sh reads. */

@@ -1,5 +1,5 @@
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import type { AppServer } from "../../plan/servers";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
+import type { AppServer } from "../../../plan/servers";
 import { renderWorkerUnits } from "./workers";
 
 const DROP_IN = `[Service]

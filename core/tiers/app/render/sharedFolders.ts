@@ -1,7 +1,7 @@
 import { posix } from "node:path";
-import { type ConfigFile, file } from "../../base/file";
-import type { AppServer } from "../../plan/servers";
-import { STORAGE_EXPORT_ROOT } from "../../tiers/storage/storage";
+import { type ConfigFile, file } from "../../../base/file";
+import type { AppServer } from "../../../plan/servers";
+import { STORAGE_EXPORT_ROOT } from "../../storage/storage";
 import { listAppUnitPaths } from "./environment";
 
 /** The list of shared folders, one per line, which shared-folders.sh reads. Changing it restarts the application. */

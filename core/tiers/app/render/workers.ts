@@ -1,10 +1,10 @@
-import type { AppServer } from "../../plan/servers";
-import { type ConfigFile, file } from "../../base/file";
-import { renderSystemdSandbox } from "../../base/confinement";
-import { APP_EXEC_SCRIPT, CURRENT_RELEASE_SYMLINK } from "../../tiers/app/runtime";
-import { quoteSystemdArgument } from "../../base/shell";
-import { hasBuildStep } from "../../tiers/app/options";
-import { getAppRuntime } from "../../tiers/app/runtimes";
+import type { AppServer } from "../../../plan/servers";
+import { type ConfigFile, file } from "../../../base/file";
+import { renderSystemdSandbox } from "../../../base/confinement";
+import { APP_EXEC_SCRIPT, CURRENT_RELEASE_SYMLINK } from "../runtime";
+import { quoteSystemdArgument } from "../../../base/shell";
+import { hasBuildStep } from "../options";
+import { getAppRuntime } from "../runtimes";
 
 /**
  * Renders the systemd units of the application's background workers, such as queue consumers. They run in the release's

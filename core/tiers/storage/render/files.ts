@@ -1,10 +1,10 @@
-import { type ConfigFile, file, secretFile } from "../../base/file";
-import type { Plan } from "../../plan/plan";
-import type { StoragePlan, StorageServer } from "../../plan/servers";
-import type { Backup, BackupSecrets } from "../../tiers/backup/backup";
-import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../tiers/backup/files";
-import { renderMountedFoldersFile } from "../../tiers/backup/mountedFolders";
-import { STORAGE_SETTINGS_FILE } from "../../tiers/storage/storage";
+import { type ConfigFile, file, secretFile } from "../../../base/file";
+import type { Plan } from "../../../plan/plan";
+import type { StoragePlan, StorageServer } from "../../../plan/servers";
+import type { Backup, BackupSecrets } from "../../backup/backup";
+import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
+import { renderMountedFoldersFile } from "../../backup/mountedFolders";
+import { STORAGE_SETTINGS_FILE } from "../storage";
 import { renderCorosyncConfig, SBD_FILES } from "./corosync";
 import { renderDrbdConfig } from "./drbd";
 import { renderNfsFiles } from "./nfs";

@@ -1,8 +1,8 @@
-import type { PlannedAppServer } from "../../plan/plan";
-import type { AppServer } from "../../plan/servers";
-import { type ConfigFile, file } from "../../base/file";
-import { TMPDIR_ON_DISK } from "../../base/confinement";
-import { renderRuntimeFiles } from "../../tiers/app/runtimes";
+import type { PlannedAppServer } from "../../../plan/plan";
+import type { AppServer } from "../../../plan/servers";
+import { type ConfigFile, file } from "../../../base/file";
+import { TMPDIR_ON_DISK } from "../../../base/confinement";
+import { renderRuntimeFiles } from "../runtimes";
 import { renderWorkerUnits } from "./workers";
 
 const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";

@@ -1,9 +1,9 @@
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../base/file";
-import { sortUnique } from "../base/sortUnique";
-import { stripKeyComment } from "../config/checks/authorizedKeys";
-import { SSH_PORT } from "../plan/firewall";
-import type { Plan, PlannedAppServer } from "../plan/plan";
-import { DEPLOY_SETTINGS_FILE, DEPLOY_USER, type DeploySettings } from "../tiers/app/deployKeys";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
+import { sortUnique } from "../../../base/sortUnique";
+import { stripKeyComment } from "../../../config/checks/authorizedKeys";
+import { SSH_PORT } from "../../../plan/firewall";
+import type { Plan, PlannedAppServer } from "../../../plan/plan";
+import { DEPLOY_SETTINGS_FILE, DEPLOY_USER, type DeploySettings } from "../deployKeys";
 
 const DEPLOY_KEYS_FILE = "/etc/ssh/ha-deploy-keys";
 const REQUEST_SCRIPT = `${SERVER_SCRIPTS_DIR}/deploy-request.sh`;

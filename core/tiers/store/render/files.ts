@@ -1,12 +1,12 @@
-import type { Plan, PlannedStoreServer } from "../plan/plan";
-import type { SecretVersion } from "../plan/versions";
-import { type ConfigFile, file, secretFile } from "../base/file";
-import type { DerivedSecrets } from "../secrets/derive";
-import { STORE_SETTINGS_FILE, STORE_SECRETS_FILE, deriveUserNameFromPassword } from "../tiers/store/store";
-import { getStoreDefinition, storeEnvironmentVariableName } from "../tiers/store/stores";
-import { renderAptSourcesFile, type VendorSettings, renderPinnedVersionFile } from "../tiers/store/vendor";
-import type { BackupSecrets } from "../tiers/backup/backup";
-import { renderBackupConfigFiles, renderBackupSecretFiles } from "../tiers/backup/files";
+import type { Plan, PlannedStoreServer } from "../../../plan/plan";
+import type { SecretVersion } from "../../../plan/versions";
+import { type ConfigFile, file, secretFile } from "../../../base/file";
+import type { DerivedSecrets } from "../../../secrets/derive";
+import { STORE_SETTINGS_FILE, STORE_SECRETS_FILE, deriveUserNameFromPassword } from "../store";
+import { getStoreDefinition, storeEnvironmentVariableName } from "../stores";
+import { renderAptSourcesFile, type VendorSettings, renderPinnedVersionFile } from "../vendor";
+import type { BackupSecrets } from "../../backup/backup";
+import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
 
 export function renderStoreServerFiles(node: PlannedStoreServer): ConfigFile[] {
   const store = getStoreDefinition(node.store);
