@@ -7,7 +7,8 @@ import {
   type PlannedLoadBalancer,
   listServers,
 } from "../../core/plan/plan";
-import { renderBalancerAdoptionSettings, renderAppHostAdoptionSettings } from "../../core/render/existing";
+import { renderBalancerAdoptionSettings } from "../../core/render/existing";
+import { renderAppHostAdoptionSettings } from "../../core/tiers/app/render/adoption";
 import { renderServerFiles } from "../../core/render/files";
 import type { SampleAppFiles } from "../../core/tiers/app/samples";
 import type { SshConnection, Machine, MachineSource } from "./machine";

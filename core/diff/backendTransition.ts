@@ -5,7 +5,7 @@ import {
   HEALTH_CHECKS_FILE,
   HEALTH_SETTINGS_FILE,
   formatHealthCheckLine,
-} from "../render/probes";
+} from "../tiers/app/render/healthChecks";
 import { TARGET_RELEASE_FILE } from "../tiers/app/release";
 import { hasAsyncWebSockets, hasKnownKeepAlive } from "../tiers/app/entryPoint";
 import { PROXY_CONFIG_PATHS } from "../tiers/app/proxy/proxyFiles";

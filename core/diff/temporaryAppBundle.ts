@@ -1,8 +1,8 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
 import { renderAppEnvironment } from "../tiers/app/render/files";
 import { bundleFiles } from "../render/bundle";
-import { renderInternalServerFiles } from "../render/files";
 import { applyBundleDiff, fileInBundle } from "./files";
+import { renderAppSystemFiles } from "../tiers/app/render/server";
 
 const APP_ENV_FILE = "/etc/ha-cluster/app.env";
 
@@ -38,7 +38,7 @@ export function renderTemporaryAppBundle(
       `_HOST="${readVariable("DATABASE_HOST")}"`,
       `_HOST="${plan.internal.vip}"`,
     ),
-    bundleFiles(renderInternalServerFiles(plan, node, { redirects })),
+    bundleFiles(renderAppSystemFiles(plan, node, redirects)),
   ];
   return applyBundleDiff(deployedBundle, changed.join(""));
 }

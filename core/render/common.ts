@@ -4,7 +4,7 @@ import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../base/file";
 import { BOOT_ROLLBACK_UNIT } from "./recoverService";
 import { DRAIN_SYSTEMD_UNIT, RELAY_SYSTEMD_UNIT } from "./relay";
 import type { ScriptsWithRoles, ServerRolesByScript } from "./scripts";
-import { TICKLE_UNIT_FILE } from "./tickle";
+import { TICKLE_UNIT_FILE } from "../tiers/app/render/tickle";
 import { renderAutoUpgradeExclusions } from "./updates";
 import { renderReleaseTransferService } from "../tiers/app/render/files";
 import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";

@@ -2,18 +2,13 @@ import { certificatePath } from "../plan/haproxy";
 import { listCertificateNames } from "../plan/acme";
 import { listAcmePaths, renderAcmeFiles } from "./acme";
 import { defaultTimeoutsInUse } from "../plan/existing";
-import { RELEASE_TRANSFER_PORT } from "../config/spec";
-import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
+import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import { DAEMON_FEATURES_BY_OS_RELEASE } from "../plan/osReleases";
 import { type ConfigFile, file } from "../base/file";
 import { renderCheckerFiles } from "./checker";
 import { renderCertificateLists } from "./haproxy";
 import { VRRP_PASSWORD_FILE } from "./keepalived";
-import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "../tiers/app/render/environment";
 import { loadBalancerInterfaceStanzas, renderInterfaceAddressList, renderInterfaceStanzas } from "./network";
-import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
-import { PROXIED_APP_ENDPOINT } from "../tiers/app/proxy/proxySettings";
-import { getAppRuntime } from "../tiers/app/runtimes";
 import { listCredentialPaths, renderBackendFiles } from "./backendOptions";
 import { renderOwnConfigFiles, renderOwnSecretFiles } from "./ownConfig";
 
@@ -105,27 +100,7 @@ ${Object.entries(defaultTimeoutsInUse(node.haproxy))
   .join("")}${ownConfig ? "OWN_CONFIG=yes\n" : ""}${renderManagedPaths(ownPaths ?? paths)}`;
 }
 
-/**
- * Renders the input of adopt.sh, which puts an existing application host under ha-cluster's management.
- *
- * @param files all files that the host gets, except secrets
- */
-export function renderAppHostAdoptionSettings(node: PlannedAppServer, files: readonly ConfigFile[]): string {
-  const { host, internal } = node;
-  const { cacheDirectory } = getAppRuntime(node);
-  return `ROLE=app-server
-RELEASE=${host!.release}
-ADDRESS=${internal}
-PORTS=${listAppHostPorts(node).join(" ")}
-${cacheDirectory === undefined ? "" : `FOLDER=${cacheDirectory}\n`}${renderManagedPaths([...files.map(({ path }) => path), APP_DATABASE_CREDENTIALS_FILE, SECRET_ENVIRONMENT_FILE])}`;
-}
-
-/** The TCP ports that the application and its helper services listen on. */
-export function listAppHostPorts(node: PlannedAppServer): number[] {
-  return [node.port, RELEASE_TRANSFER_PORT, HAPROXY_AGENT_PORT, ...(node.proxy ? [PROXIED_APP_ENDPOINT.port] : [])];
-}
-
-function renderManagedPaths(paths: readonly string[]): string {
+export function renderManagedPaths(paths: readonly string[]): string {
   return [...paths]
     .sort()
     .map((path) => `OURS=${path}\n`)

@@ -1,7 +1,6 @@
 import { parseNetwork } from "../config/ip";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import type { Server } from "../plan/servers";
-import { DATABASE_KEEPALIVE } from "../plan/timers";
 
 /** One address of a server, with the fields that interfaces(5) and network.sh need. */
 export interface InterfaceStanza {
@@ -124,7 +123,7 @@ net.ipv6.conf.*.accept_redirects = 0
 `;
 
 /** Without this limit, a few hundred slow downloads use up the kernel's memory for TCP, which stalls all connections. */
-const UNSENT_DATA_SYSCTL = `# Buffer little unsent data for a slow reader. This does not limit the data in flight.
+export const UNSENT_DATA_SYSCTL = `# Buffer little unsent data for a slow reader. This does not limit the data in flight.
 net.ipv4.tcp_notsent_lowat = 65536
 `;
 
@@ -134,30 +133,6 @@ net.ipv4.tcp_notsent_lowat = 65536
 export const LOAD_BALANCER_SYSCTLS = `# Load balancers route for the internal network. This comes first, because changing it resets other settings.
 net.ipv4.ip_forward = 1
 ${BASE_SYSCTLS}${UNSENT_DATA_SYSCTL}`;
-
-/**
- * The kernel settings of an application server. A client that waits for a response sends nothing, so by default it
- * detects a dead load balancer only after two hours (tcp(7)). The setting affects sockets with SO_KEEPALIVE, which
- * common database drivers set. The keepalive time is no shorter than the request timeout: after the VIPs move, a
- * keepalive probe also resets outbound connections whose response would still have arrived through the former gateway.
- */
-export const APP_SERVER_SYSCTLS = `${BASE_SYSCTLS}# The load balancer that has taken over answers a probe with a reset.
-net.ipv4.tcp_keepalive_time = 60
-${UNSENT_DATA_SYSCTL}`;
-
-/**
- * The kernel settings of a database server. A load balancer that loses power closes no connection, so the transactions
- * of its clients keep their locks until the kernel gives up: by default after two hours on an idle connection, and
- * after 15 minutes with unacknowledged data. Both database engines set SO_KEEPALIVE on client connections and use these
- * values.
- */
-export const DATABASE_SYSCTLS = `${BASE_SYSCTLS}# Close an idle connection to a dead load balancer, which releases the locks of its session.
-net.ipv4.tcp_keepalive_time = ${DATABASE_KEEPALIVE.idle}
-net.ipv4.tcp_keepalive_intvl = ${DATABASE_KEEPALIVE.interval}
-net.ipv4.tcp_keepalive_probes = ${DATABASE_KEEPALIVE.probes}
-# No keepalive probe is sent while data is unacknowledged. Stop retransmitting after about 25 s.
-net.ipv4.tcp_retries2 = 6
-`;
 
 function parsePrefixLength(text: string): number {
   const network = parseNetwork(text);

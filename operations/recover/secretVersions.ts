@@ -10,7 +10,7 @@ import { readStackConfig } from "../../clients/pulumi/readStackConfig";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
 import { rootSecretFingerprintOf, type SecretVersion, formatSecretVersion } from "../../core/plan/versions";
-import { renderAppServerSecretFiles } from "../../core/render/files";
+import { renderAppServerSecretFiles } from "../../core/tiers/app/render/server";
 import { VRRP_PASSWORD_FILE, renderVrrpPassword } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import {

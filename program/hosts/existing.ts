@@ -4,7 +4,7 @@ import { describePlan } from "../../core/plan/describe";
 import { defaultTimeoutsInUse } from "../../core/plan/existing";
 import { requireExistingHost, type Plan, listServers } from "../../core/plan/plan";
 import type { HostRequirements } from "./expected";
-import { listAppHostPorts } from "../../core/render/existing";
+import { listAppHostPorts } from "../../core/tiers/app/render/adoption";
 import { getAppRuntime } from "../../core/tiers/app/runtimes";
 
 /**

@@ -1,7 +1,9 @@
 import { join } from "node:path";
 import { createPlan, type Plan } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
-import { renderAppServerFiles, renderDatabaseFiles, renderLoadBalancerFiles } from "../../core/render/files";
+import { renderAppServerFiles } from "../../core/tiers/app/render/server";
+import { renderDatabaseFiles } from "../../core/tiers/database/render/files";
+import { renderLoadBalancerFiles } from "../../core/render/files";
 import {
   dualStack,
   fullFeaturedStack,

@@ -7,7 +7,7 @@ import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { until } from "../../clients/poll";
 import { createPlan, type PlannedAppServer } from "../../core/plan/plan";
 import { bundleFiles } from "../../core/render/bundle";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../core/tiers/app/render/server";
 import { DATABASE_PASSWORD_FILE } from "../../core/tiers/app/render/environment";
 import { PROXY_UNIT } from "../../core/tiers/app/proxy/proxyFiles";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";

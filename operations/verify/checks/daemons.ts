@@ -2,7 +2,7 @@ import type { Role } from "../../../core/plan/servers";
 import { ACME_SHARE_SERVICE, ACME_TIMER } from "../../../core/render/acme";
 import { DATABASE_PASSWORD_FILE } from "../../../core/tiers/app/render/environment";
 import { CHECKER_SERVICE } from "../../../core/render/checker";
-import { TICKLE_SERVICE } from "../../../core/render/tickle";
+import { TICKLE_SERVICE } from "../../../core/tiers/app/render/tickle";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../../core/tiers/daemon";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Plan } from "../../../core/plan/plan";
-import { renderAppServerFiles } from "../../../core/render/files";
+import { renderAppServerFiles } from "../../../core/tiers/app/render/server";
 import type { StartBackends } from "./haproxySandbox";
 import { SAMPLES } from "../../support/samples";
 

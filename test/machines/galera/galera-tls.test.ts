@@ -6,7 +6,7 @@ import { readNodeFiles, readScript, onDemandScriptPath } from "../../../core/scr
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import type { DatabaseTlsLevel } from "../../../core/tiers/database/tls";

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { readReleases } from "../../../clients/readReleases";
 import { planAppGroupSettings } from "../../../core/plan/existing";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerSecretFiles } from "../../../core/render/files";
+import { renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
 import { mountAptArchive } from "../../cloud/examples/packageMirror";
 import { temporaryFolder } from "../../support/folder";
 import { dualStack, type RawStack, specOf } from "../../support/specs";

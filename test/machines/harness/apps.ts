@@ -1,7 +1,7 @@
 import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
 import type { ConfigFile } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
 import { dualStack, specOf } from "../../support/specs";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import type { Machine } from "./machine";

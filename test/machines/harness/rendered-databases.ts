@@ -15,7 +15,8 @@ import { recoverDatabase } from "../../../operations/recover/database";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { renderDatabaseSecretFiles, renderServerFiles } from "../../../core/render/files";
+import { renderDatabaseSecretFiles } from "../../../core/tiers/database/render/files";
+import { renderServerFiles } from "../../../core/render/files";
 import type { BackupSecrets } from "../../../core/tiers/backup/backup";
 import {
   databaseCredentialsOf,

@@ -5,7 +5,8 @@ import { parseServerStatuses, SHOW_BACKENDS_COMMAND } from "../../../clients/hap
 import { until } from "../../../clients/poll";
 import { createPlan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles, renderLoadBalancerFiles } from "../../../core/render/files";
+import { renderAppServerFiles } from "../../../core/tiers/app/render/server";
+import { renderLoadBalancerFiles } from "../../../core/render/files";
 import { parseRotationState } from "../../../clients/rotationState";
 import { HAPROXY_AGENT_DAEMON, HAPROXY_AGENT_PORT, HAPROXY_AGENT_UNIT_FILE } from "../../../core/tiers/app/agent";
 import { bootApp, allowSampleApp, pushApp } from "../harness/apps";

@@ -8,7 +8,8 @@ import { renderTemporaryAppBundle } from "../../../core/diff/temporaryAppBundle"
 import { ACCESS_LOG_FOLDER } from "../../../core/plan/accessLog";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles, renderAppServerSecretFiles, renderLoadBalancerFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
+import { renderLoadBalancerFiles } from "../../../core/render/files";
 import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
 import { allowSampleApp } from "../harness/apps";
 import {

@@ -7,7 +7,7 @@ import {
   HEALTH_SETTINGS_FILE,
   renderHealthCheckList,
   renderHealthSettings,
-} from "../../../core/render/probes";
+} from "../../../core/tiers/app/render/healthChecks";
 import { dualStack, specOf } from "../../support/specs";
 import { appFiles, bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps";
 import { assertDone } from "../harness/databases";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { until } from "../../../clients/poll";
 import { createPlan } from "../../../core/plan/plan";
-import { TICKLE_SERVICE, TICKLE_UNIT_FILE } from "../../../core/render/tickle";
+import { TICKLE_SERVICE, TICKLE_UNIT_FILE } from "../../../core/tiers/app/render/tickle";
 import { BalancerTrio } from "../harness/balancerTrio";
 import type { Machine } from "../harness/machine";
 import { renderBalancerBundles, testNetworkSpec } from "../harness/rendered";

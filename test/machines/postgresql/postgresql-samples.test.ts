@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/render/files";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
 import { bootApp, allowSampleApp } from "../harness/apps";

@@ -6,7 +6,7 @@ import { until } from "../../../clients/poll";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { createPlan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles } from "../../../core/render/files";
+import { renderAppServerFiles } from "../../../core/tiers/app/render/server";
 import type { AppOptions } from "../../../core/tiers/app/options";
 import { checkDaemons } from "../../../operations/verify/checks/daemons";
 import { checkJobConnections, checkLastJobRuns } from "../../../operations/verify/checks/jobs";

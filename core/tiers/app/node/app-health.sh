@@ -3,7 +3,7 @@
 set -eu
 
 APP_HEALTH_CHECKS=/etc/ha-cluster/health                   # one check per line: "http PATH HOST STATUS" or "tcp"
-APP_HEALTH_SETTINGS=/etc/ha-cluster/health-settings # health check options; see render/probes.ts
+APP_HEALTH_SETTINGS=/etc/ha-cluster/health-settings # health check options; see render/healthChecks.ts
 HEALTH_BASELINE_FILE=$STATE/health-baseline                 # lines "PATH HOST": checks that returned 2xx before this change
 
 # app_health_setting KEY DEFAULT: prints a health check setting. During an upgrade from a version without the settings

@@ -1,14 +1,15 @@
 import { type ConfigFile, file, secretFile } from "../../../base/file";
 import type { Plan } from "../../../plan/plan";
-import type { StoragePlan, StorageServer } from "../../../plan/servers";
+import type { PlannedStorageServer, StoragePlan, StorageServer } from "../../../plan/servers";
 import type { Backup, BackupSecrets } from "../../backup/backup";
 import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
 import { renderMountedFoldersFile } from "../../backup/mountedFolders";
-import { STORAGE_SETTINGS_FILE } from "../storage";
+import { STORAGE_SETTINGS_FILE, STORAGE_HELD_PACKAGES, STORAGE_SERVICES } from "../storage";
 import { renderCorosyncConfig, SBD_FILES } from "./corosync";
 import { renderDrbdConfig } from "./drbd";
 import { renderNfsFiles } from "./nfs";
 import { renderPacemakerConfig } from "./pacemaker";
+import { renderSystemFiles } from "../../../render/system";
 
 /** Renders the cluster configuration of a storage server and, on a data node, the DRBD, NFS and backup files. */
 export function renderStorageServerFiles(plan: Plan, node: StorageServer): ConfigFile[] {
@@ -59,4 +60,9 @@ VIP=${vip}
 SIZE=${dataNodes[0]!.volume!.size}
 EXPORTS="${exports.map(({ name }) => name).join(" ")}"
 `;
+}
+
+export function renderStorageSystemFiles(plan: Plan, node: PlannedStorageServer): ConfigFile[] {
+  const services = [...STORAGE_SERVICES, "nfs.*", "rpc.*"];
+  return renderSystemFiles(plan, node, { heldPackages: STORAGE_HELD_PACKAGES, services });
 }

@@ -7,6 +7,9 @@ import { getStoreDefinition, storeEnvironmentVariableName } from "../stores";
 import { renderAptSourcesFile, type VendorSettings, renderPinnedVersionFile } from "../vendor";
 import type { BackupSecrets } from "../../backup/backup";
 import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
+import { planConnectivityMonitors } from "../../../plan/writerWatches";
+import { renderConnectivityMonitorUnit } from "../../elected/elected";
+import { renderSystemFiles } from "../../../render/system";
 
 export function renderStoreServerFiles(node: PlannedStoreServer): ConfigFile[] {
   const store = getStoreDefinition(node.store);
@@ -88,4 +91,15 @@ export function storePasswordVariables(uses: readonly string[], secrets: StorePa
           : [passwordVariable];
       }),
   );
+}
+
+export function renderStoreSystemFiles(plan: Plan, node: PlannedStoreServer): ConfigFile[] {
+  const { packages, daemons } = getStoreDefinition(node.store);
+  return [
+    ...renderSystemFiles(plan, node, {
+      heldPackages: packages.map((name) => `^${name}$`),
+      services: daemons.map(({ unit }) => unit.replace(/\.service$/, "")),
+    }),
+    ...planConnectivityMonitors(plan, node).map(renderConnectivityMonitorUnit),
+  ];
 }

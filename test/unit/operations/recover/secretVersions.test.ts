@@ -10,7 +10,7 @@ import {
   detectSecretVersions,
   recordDetectedSecretVersions,
 } from "../../../../operations/recover/secretVersions";
-import { renderAppServerSecretFiles } from "../../../../core/render/files";
+import { renderAppServerSecretFiles } from "../../../../core/tiers/app/render/server";
 import { renderVrrpPassword } from "../../../../core/render/keepalived";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { SECRETS } from "../../../support/changes";

@@ -1,0 +1,147 @@
+import type { Plan, PlannedAppServer } from "../../../plan/plan";
+import { type ConfigFile, file, secretFile } from "../../../base/file";
+import { renderDeployKeyFiles } from "./deployKeys";
+import { BASE_SYSCTLS, UNSENT_DATA_SYSCTL } from "../../../render/network";
+import type { NftablesOptions } from "../../../render/nftables";
+import { HEALTH_CHECKS_FILE, HEALTH_SETTINGS_FILE, renderHealthCheckList, renderHealthSettings } from "./healthChecks";
+import { TICKLE_UNIT_FILE } from "./tickle";
+import {
+  DATABASE_PASSWORD_FILE,
+  renderEnvironmentFiles,
+  renderResourceLimitFiles,
+  renderEnvironmentVariables,
+  SECRET_ENVIRONMENT_FILE,
+  APP_DATABASE_CREDENTIALS_FILE,
+  DATABASE_CA_FILE,
+  URL_TEMPLATES_FILE,
+} from "./environment";
+import { databaseUrlTemplates, storeUrlTemplates } from "../connectionUrls";
+import { isTlsLevelAtLeast } from "../../database/tls";
+import {
+  APP_OOM_POLICY_FILE,
+  renderAppEnvironment,
+  renderAppUnit,
+  renderAppPeerAddresses,
+  renderReleaseSettingsFiles,
+  renderAppHelperUnits,
+} from "./files";
+import { renderSampleAppFiles, type SampleAppFiles } from "../samples";
+import { renderGracefulStopFiles } from "./gracefulStop";
+import { renderJobFiles } from "./jobs";
+import { renderWorkerUnits } from "./workers";
+import { renderRuntimeFiles, getAppRuntime } from "../runtimes";
+import { requireDatabaseCluster } from "../../database/cluster";
+import { getDatabaseEngine, type DatabaseCredentials, databaseCredentialsOf } from "../../database/engines";
+import { storePasswordVariables, type StorePasswords } from "../../store/render/files";
+import type { Secrets } from "../../../config/spec";
+import { renderSharedFolderFiles } from "./sharedFolders";
+import { MONITORING_PORTS } from "../../monitoring/monitoring";
+import { renderSystemFiles } from "../../../render/system";
+
+export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples: SampleAppFiles): ConfigFile[] {
+  return [
+    // On an existing host, ha-cluster manages only the application.
+    ...(node.host ? [] : renderAppSystemFiles(plan, node)),
+    ...((!node.host && plan.database && getDatabaseEngine(plan.database).renderClientFiles?.(plan.database)) || []),
+    file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
+    APP_OOM_POLICY_FILE,
+    ...renderRuntimeFiles(node),
+    file("/etc/ha-cluster/app.env", renderAppEnvironment(node, plan.database)),
+    ...renderWorkerUnits(node),
+    ...renderGracefulStopFiles(node),
+    ...renderJobFiles(plan, node),
+    ...renderEnvironmentFiles(node),
+    ...renderResourceLimitFiles(node),
+    ...renderDeployKeyFiles(node),
+    ...renderSampleAppFiles(node.runtime, samples),
+    ...renderReleaseSettingsFiles(node),
+    file("/etc/ha-cluster/neighbours", renderAppPeerAddresses(node)),
+    file(HEALTH_CHECKS_FILE, renderHealthCheckList(plan.loadBalancers[0]!.haproxy, node)),
+    file(HEALTH_SETTINGS_FILE, renderHealthSettings(plan.loadBalancers[0]!.haproxy, node)),
+    ...renderAppHelperUnits(node),
+    ...(plan.database || plan.stores.length > 0 ? [TICKLE_UNIT_FILE] : []),
+    ...(plan.storage ? renderSharedFolderFiles(node, plan.storage.vip) : []),
+  ];
+}
+
+/** Renders an application server's network, firewall and other system files. */
+export function renderAppSystemFiles(
+  plan: Plan,
+  node: PlannedAppServer,
+  redirects: NftablesOptions["redirects"] = [],
+): ConfigFile[] {
+  // The input rules would let an application reach the node exporter of its own server.
+  const reserved = plan.monitoring && { addresses: [node.internal], ports: [MONITORING_PORTS.node], users: ["root"] };
+  const { heldPackages } = getAppRuntime(node);
+  return renderSystemFiles(plan, node, { sysctls: APP_SERVER_SYSCTLS, heldPackages, reserved, redirects });
+}
+
+/** Renders all secret files of an application server. */
+export function renderAppSecrets(
+  plan: Plan,
+  node: PlannedAppServer,
+  passwords: StorePasswords & Pick<Secrets, "environments"> & { database: string },
+): ConfigFile[] {
+  const account = plan.database && databaseCredentialsOf(plan.database, passwords.database);
+  const own = passwords.environments?.[node.group] ?? {};
+  const provided = Object.entries(storePasswordVariables(node.uses, passwords)).filter(
+    ([name]) => !Object.hasOwn(own, name),
+  );
+  // systemd loads the secrets file last. If `environment` overrides a data store's password variable, the secrets
+  // file must therefore contain that value too.
+  const environment = new Map(node.environment);
+  const stores = Object.fromEntries(provided.map(([name, value]) => [name, environment.get(name) ?? value]));
+  return [
+    ...renderAppServerSecretFiles(account, { ...own, ...stores }, node),
+    ...(node.connectionUrls && account ? [renderUrlTemplates(plan, node, account, passwords)] : []),
+  ];
+}
+
+function renderUrlTemplates(
+  plan: Plan,
+  node: PlannedAppServer,
+  account: DatabaseCredentials,
+  passwords: StorePasswords,
+): ConfigFile {
+  const cluster = requireDatabaseCluster(plan);
+  const caFile = isTlsLevelAtLeast(cluster, "used") ? DATABASE_CA_FILE : undefined;
+  const templates = {
+    ...databaseUrlTemplates(node.runtime, { ...cluster, ...account, caFile }),
+    ...storeUrlTemplates(node.uses, (store) => passwords.storePassword(store, "clients")),
+  };
+  return secretFile(URL_TEMPLATES_FILE, renderEnvironmentVariables(Object.entries(templates)));
+}
+
+/**
+ * Renders an application server's secret files.
+ *
+ * @param account the database login; without one (an unmanaged database) the file is empty, but must exist because the
+ * units read it
+ * @param environment the application's secret variables, by name
+ */
+export function renderAppServerSecretFiles(
+  account: DatabaseCredentials | undefined,
+  environment: Readonly<Record<string, string>> = {},
+  { readsPasswordFile }: Pick<PlannedAppServer, "readsPasswordFile"> = {},
+): ConfigFile[] {
+  const variables = Object.entries(environment);
+  const { user, password } = account ?? {};
+  const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
+  return [
+    secretFile(APP_DATABASE_CREDENTIALS_FILE, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
+    ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderEnvironmentVariables(variables))] : []),
+    ...(readsPasswordFile && password !== undefined
+      ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]
+      : []),
+  ];
+}
+
+/**
+ * The kernel settings of an application server. A client that waits for a response sends nothing, so by default it
+ * detects a dead load balancer only after two hours (tcp(7)). The setting affects sockets with SO_KEEPALIVE, which
+ * common database drivers set. The keepalive time is no shorter than the request timeout: after the VIPs move, a
+ * keepalive probe also resets outbound connections whose response would still have arrived through the former gateway.
+ */
+const APP_SERVER_SYSCTLS = `${BASE_SYSCTLS}# The load balancer that has taken over answers a probe with a reset.
+net.ipv4.tcp_keepalive_time = 60
+${UNSENT_DATA_SYSCTL}`;
