@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { validate } from "../../../../../../core/config/validate";
+import { describeChangedDataDefaults } from "../../../../../../core/diff/changedDefaults";
+import { parseDeployedState } from "../../../../../../core/diff/parseState";
+import { createPlan } from "../../../../../../core/plan/plan";
+import { dualStack, specOf } from "../../../../../support/specs";
+import { stateOf } from "../../../../../support/state";
+
+const SERVER = "app-dc1-1";
+const stackWith = (phpSettings?: object) =>
+  dualStack({ appServers: { app: { runtime: "php", ...(phpSettings && { phpSettings }) } } });
+const deploy = (phpSettings?: object) => parseDeployedState(stateOf(createPlan(specOf(stackWith(phpSettings)))));
+
+test("phpSettings refuses invalid names, extensions, line breaks and invalid sizes", () => {
+  for (const [setting, cause] of [
+    [{ "a = b": 1 }, /not the name of a php.ini directive/],
+    [{ extension: "gd" }, /cannot load an extension/],
+    [{ user_agent: "a\nb = c" }, /line break/],
+    [{ upload_max_filesize: "64MB" }, /not a size/],
+    [{ memory_limit: "1.5G" }, /not a size/],
+  ] as const)
+    assert.match(validate(stackWith(setting), "dev").problems[0]!.cause, cause);
+  assert.deepEqual(validate(stackWith({ memory_limit: -1, "opcache.jit": false, error_log: "" }), "dev").problems, []);
+});
+
+test("PHP's and Apache's request body limits follow the upload limit", () => {
+  for (const [settings, expected] of [
+    [undefined, ["1073741824", "72M"]],
+    [{ upload_max_filesize: "2g" }, ["2155872256", "2056M"]],
+    [{ upload_max_filesize: 0 }, ["0", "0"]],
+    [{ post_max_size: "3G" }, ["3221225472", "3G"]],
+  ] as const)
+    assert.deepEqual(
+      deploy(settings).bundles[SERVER]!.match(/(?<=LimitRequestBody |post_max_size\]? = ")\w+/g),
+      expected,
+    );
+});
+
+test("the preview announces the new PHP upload limit, unless the stack file sets one", () => {
+  const current = deploy();
+  const old = { ...current, bundles: { [SERVER]: current.bundles[SERVER]!.replaceAll(/php_value.*/g, "") } };
+  assert.match(describeChangedDataDefaults(old, current.bundles).join(), /upload_max_filesize: 2M/);
+  assert.deepEqual(describeChangedDataDefaults(old, deploy({ upload_max_filesize: "2M" }).bundles), []);
+  assert.deepEqual(describeChangedDataDefaults(current, deploy({ memory_limit: "1G" }).bundles), []);
+});

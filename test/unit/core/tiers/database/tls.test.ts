@@ -1,0 +1,212 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { computeClusterChange } from "../../../../../core/diff/change";
+import { describeTlsChange, checkTlsChange } from "../../../../../core/diff/checks/tls";
+import type { StateResource } from "../../../../../core/diff/deployed";
+import { renderConfigTextByServer, changedFiles } from "../../../../../core/diff/files";
+import { parseDeployedState } from "../../../../../core/diff/parseState";
+import { summarizeDiff } from "../../../../../core/diff/summarizeDiff";
+import { createPlan } from "../../../../../core/plan/plan";
+import { ROLES } from "../../../../../core/plan/servers";
+import { renderDatabaseTlsFiles } from "../../../../../core/tiers/database/render/tls";
+import { DerivedSecrets } from "../../../../../core/secrets/derive";
+import { galera } from "../../../../../core/tiers/database/galera/galera";
+import { DATABASE_TLS_LEVELS } from "../../../../../core/tiers/database/tls";
+import { findChangeProblems, testRefusedChange } from "../../../../support/changes";
+import { scaledRunCount, fc } from "../../../../support/randomCases";
+import { temporaryFolder } from "../../../../support/folder";
+import { SAMPLES } from "../../../../support/samples";
+import { dualStack, type RawStack, specOf } from "../../../../support/specs";
+import { stateOf } from "../../../../support/state";
+
+const stackWithTls = (tls: string, rest: RawStack = {}): RawStack => dualStack({ database: { tls }, ...rest });
+const PLANS = DATABASE_TLS_LEVELS.map((step) => createPlan(specOf(stackWithTls(step))));
+const DERIVED = new DerivedSecrets("of the tests");
+
+describe("database.tls", () => {
+  test("may change by only one step per run, and the error names the next step", () => {
+    for (const [from, before] of DATABASE_TLS_LEVELS.entries())
+      for (const [to, now] of DATABASE_TLS_LEVELS.entries()) {
+        const next = findChangeProblems({ before: stackWithTls(before), now: stackWithTls(now) }).map(
+          ({ hint }) => /`tls: (\w+)`/.exec(hint)?.[1],
+        );
+        assert.deepEqual(next, Math.abs(to - from) > 1 ? [DATABASE_TLS_LEVELS[to > from ? from + 1 : from - 1]] : []);
+        assert.equal(
+          describeTlsChange(PLANS[to]!, parseDeployedState(stateOf(PLANS[from]!))).length,
+          from === to ? 0 : 1,
+        );
+      }
+    assert.deepEqual(findChangeProblems({ now: stackWithTls("required"), state: () => [] }), []);
+  });
+
+  test("after an interrupted run, allows only finishing or reverting that step", () => {
+    const servers = ["db-dc1", "db-dc2", "db-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];
+    const pushed = new Map(stateOf(PLANS[2]!).map((each) => [each.urn, each]));
+    fc.assert(
+      fc.property(fc.subarray(servers, { minLength: 1, maxLength: 5 }), (done) => {
+        const state = (all: StateResource[]) =>
+          all.map((each) => (done.some((id) => each.urn.endsWith(`::${id}-config`)) ? pushed.get(each.urn)! : each));
+        const allowed = DATABASE_TLS_LEVELS.filter(
+          (step) =>
+            findChangeProblems({ before: stackWithTls("offered"), now: stackWithTls(step), state }).length === 0,
+        );
+        assert.deepEqual(allowed, ["offered", "used"]);
+      }),
+      { numRuns: scaledRunCount(10), examples: [[servers.slice(0, 3)], [servers.slice(3)]] },
+    );
+  });
+
+  const password = { secretVersions: { databasePassword: 2 } };
+  const vip = { internal: { ...(dualStack().internal as object), vip: "198.51.100.2" } };
+  const recreation = { ...password, image: "debian-12-next", mayReplace: ["db-dc1"] };
+  testRefusedChange(
+    "cannot change together with the database password",
+    { now: stackWithTls("offered", password) },
+    "database.tls",
+    /password/,
+    /two runs/,
+  );
+  testRefusedChange(
+    "cannot change together with the internal VIP",
+    { now: stackWithTls("offered", vip) },
+    "database.tls",
+    /before secrets/,
+    /two runs/,
+  );
+  testRefusedChange(
+    "the internal VIP cannot change while TLS is in use",
+    { before: stackWithTls("used"), now: stackWithTls("used", vip) },
+    "internal.vip",
+    /certificate/,
+    /offered/,
+  );
+  testRefusedChange(
+    "a database server cannot be recreated during a password rotation while TLS is in use",
+    { before: stackWithTls("used"), now: stackWithTls("used", recreation) },
+    "secretVersions.databasePassword",
+    /db-dc1.*trust/,
+    /two runs/,
+  );
+
+  test("the preview reports that a password rotation restarts the databases if TLS is enabled", () => {
+    for (const [index, step] of DATABASE_TLS_LEVELS.entries()) {
+      const [standing, planned] = [
+        parseDeployedState(stateOf(PLANS[index]!)),
+        createPlan(specOf(stackWithTls(step, password))),
+      ];
+      const told = summarizeDiff(
+        computeClusterChange(planned, standing),
+        standing,
+        renderConfigTextByServer(planned, SAMPLES),
+      );
+      assert.equal(told.filter((line) => /new TLS certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
+    }
+  });
+
+  test("certificates cannot be rotated while a database server is down or not yet created", () => {
+    const [standing, planned] = [
+      parseDeployedState(stateOf(PLANS[2]!)),
+      createPlan(specOf(stackWithTls("used", password))),
+    ];
+    const change = computeClusterChange(planned, standing);
+    for (const how of [
+      { unreachable: ["db-dc2"] },
+      { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") },
+    ])
+      assert.match(
+        checkTlsChange(planned, standing, { ...change, ...how })[0]!.cause,
+        /and `db-dc2` would start with the new ones/,
+      );
+  });
+
+  test("a database server may be recreated during an interrupted rotation, which could not finish otherwise", () => {
+    const [standing, planned] = [
+      parseDeployedState(stateOf(PLANS[2]!)),
+      createPlan(specOf(stackWithTls("used", recreation))),
+    ];
+    standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
+    const change = computeClusterChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
+    assert.deepEqual([change.replaced.length, checkTlsChange(planned, standing, change)], [1, []]);
+  });
+
+  test("an operator can override an outdated state by declaring that the servers already have the configured step", () => {
+    const [standing, planned] = [parseDeployedState(stateOf(PLANS[0]!)), PLANS[3]!];
+    const refused = (stands: string) =>
+      checkTlsChange(planned, standing, computeClusterChange(planned, standing), stands).length;
+    assert.deepEqual(DATABASE_TLS_LEVELS.map(refused), [1, 1, 1, 0]);
+  });
+
+  test("allows a VIP change at `offered`, and a password rotation at `required`", () => {
+    assert.deepEqual(findChangeProblems({ before: stackWithTls("offered"), now: stackWithTls("offered", vip) }), []);
+    assert.deepEqual(
+      findChangeProblems({ before: stackWithTls("required"), now: stackWithTls("required", password) }),
+      [],
+    );
+  });
+
+  test("each step renders the documented settings", () => {
+    const all = PLANS.map((each) => renderConfigTextByServer(each, SAMPLES));
+    const having = (id: string, line: RegExp): string =>
+      DATABASE_TLS_LEVELS.filter((_, step) => line.test(all[step]![id]!)).join();
+    assert.deepEqual(all[0], renderConfigTextByServer(createPlan(specOf(dualStack())), SAMPLES));
+    assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
+    assert.equal(having("db-dc1", /socket.dynamic/), "offered");
+    assert.equal(having("db-dc1", /= mariabackup/), "used,required");
+    assert.equal(having("app-dc1-1", /^DATABASE_CA_FILE=/m), "used,required");
+    assert.equal(having("db-dc1", /secure_transport = 0/), "used");
+    assert.equal(having("db-dc1", /secure_transport = 1/), "required");
+    assert.deepEqual(changedFiles(all[2]!["db-dc1"]!, all[3]!["db-dc1"]!).filter(galera.needsRestartForFile), []);
+  });
+
+  test("only database servers and the witness receive a private key", () => {
+    const given = (step: number) =>
+      ROLES.flatMap((role) =>
+        renderDatabaseTlsFiles(PLANS[step]!, role, DERIVED).map(
+          ({ mode, text }) => `${role} ${mode} ${text.split("BEGIN PRIVATE").length - 1}`,
+        ),
+      );
+    assert.deepEqual([given(0), given(1)], [[], ["database 0600 1", "witness 0600 1", "app-server 0644 0"]]);
+  });
+});
+
+describe("the databases' certificates", () => {
+  const VIP = "198.51.100.1";
+  const own = (text: string): string => text.slice(text.indexOf("-----BEGIN PRIVATE"));
+
+  test("are deterministic, and do not use the CA's private key", () => {
+    const text = DERIVED.databaseCertificates(VIP);
+    assert.equal(new DerivedSecrets("of the tests").databaseCertificates(VIP), text);
+    const key = createPrivateKey(own(text));
+    assert.deepEqual(
+      [own(text), text].map((each) => new X509Certificate(each).checkPrivateKey(key)),
+      [true, false],
+    );
+  });
+
+  test("pass OpenSSL verification for their address with the CA of any included version, even of a previous root secret", (t) => {
+    const folder = temporaryFolder();
+    t.after(() => folder.remove());
+    const now = { sshKey: "1.a", hostKeys: "1.a", vrrpPassword: "1.a", databasePassword: "1.a" } as const;
+    const secrets = new DerivedSecrets("another one", now, "", "of the tests");
+    const isGood = (text: string, authority: string, address = VIP): boolean => {
+      writeFileSync(join(folder.path, "ca"), authority);
+      writeFileSync(join(folder.path, "chain"), own(text));
+      const words = `verify -x509_strict -purpose sslserver -verify_ip ${address} -CAfile ca -untrusted chain chain`;
+      return spawnSync("openssl", words.split(" "), { cwd: folder.path }).status === 0;
+    };
+    const version = fc.constantFrom(1, 2, "1.a" as const);
+    fc.assert(
+      fc.property(fc.uniqueArray(version, { minLength: 1, maxLength: 2 }), version, (versions, trusted) => {
+        const [text, authority] = [secrets.databaseCertificates(VIP, versions), secrets.databaseCaCertificate(trusted)];
+        assert.equal(isGood(text, authority), versions.includes(trusted));
+        assert.equal(text.includes(authority), versions.includes(trusted));
+      }),
+      { numRuns: scaledRunCount(20) },
+    );
+    assert.ok(!isGood(secrets.databaseCertificates(VIP), secrets.databaseCaCertificate(), "198.51.100.2"));
+  });
+});

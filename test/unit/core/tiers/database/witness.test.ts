@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Document } from "yaml";
+import { renderConfigTextByServer, changedFiles } from "../../../../../core/diff/files";
+import { pinSlots } from "../../../../../core/diff/pinSlots";
+import { parseDeployedState } from "../../../../../core/diff/parseState";
+import { deployedLayout } from "../../../../../core/diff/deployedLayout";
+import { validate } from "../../../../../core/config/validate";
+import { describePlan } from "../../../../../core/plan/describe";
+import { checkDecisions } from "../../plan/expected/decisions";
+import { createPlan, listServers } from "../../../../../core/plan/plan";
+import { renderServerFiles } from "../../../../../core/render/files";
+import { DATABASE_ENGINES } from "../../../../../core/tiers/database/engines";
+import { detectWitnessDaemon } from "../../../../../core/tiers/database/witness";
+import { findChangeProblems, testRefusedChange } from "../../../../support/changes";
+import { scaledRunCount, fc } from "../../../../support/randomCases";
+import { SAMPLES } from "../../../../support/samples";
+import { WITH_QUORUM_RISK, dualStack, specOf, WITH_WITNESS } from "../../../../support/specs";
+import { stateOf } from "../../../../support/state";
+
+test("adding or removing a witness changes only the database servers' member list and firewall, for any name and slot", () => {
+  const three = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: 3, maxLength: 3 });
+  const engines = fc.constantFrom(...Object.keys(DATABASE_ENGINES));
+  const property = fc.property(
+    three(["a", "b-1", "m", "z"]),
+    three([1, 2, 3]),
+    engines,
+    ([one, two, name], slots, engine) => {
+      const datacenters = { [one!]: { slot: slots[0] }, [two!]: { slot: slots[1] } };
+      const rest = { database: { engine }, stores: { redis: {} } };
+      const before = dualStack({ ...rest, ...WITH_QUORUM_RISK, datacenters });
+      const now = dualStack({ ...rest, datacenters: { ...datacenters, [name!]: { witness: true } } });
+      assert.deepEqual(
+        [...findChangeProblems({ before, now }), ...findChangeProblems({ before: now, now: before })],
+        [],
+      );
+
+      const planned = createPlan(specOf(now));
+      const [old, bundles] = [
+        renderConfigTextByServer(createPlan(specOf(before)), SAMPLES),
+        renderConfigTextByServer(planned, SAMPLES),
+      ];
+      assert.deepEqual(
+        Object.keys(bundles).filter((id) => !(id in old)),
+        [`witness-${name!}`, `redis-${name!}`],
+      );
+      for (const { id } of planned.databases)
+        assert.deepEqual(changedFiles(old[id]!, bundles[id]!).sort(), [
+          `/etc/ha-cluster/${engine}`,
+          "/etc/nftables.conf",
+        ]);
+      assert.equal(planned.witness!.internal, planned.database!.possiblePeers[slots[2]! - 1]);
+      assert.equal(deployedLayout(parseDeployedState(stateOf(planned))).datacenters[name!], slots[2]);
+      assert.equal(
+        pinSlots(new Document(), specOf(now)).getIn(["config", "ha-cluster:datacenters", name, "slot"]),
+        slots[2],
+      );
+      assert.notEqual(planned.stores.find(({ isBootstrapNode }) => isBootstrapNode)!.datacenter, name);
+      assert.deepEqual(checkDecisions(specOf(now), planned), []);
+      assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
+      assert.deepEqual(
+        listServers(planned).flatMap(
+          (node) => detectWitnessDaemon(renderServerFiles(planned, node, SAMPLES))?.unit ?? [],
+        ),
+        [`${DATABASE_ENGINES[engine]!.witness.service}.service`],
+      );
+    },
+  );
+  fc.assert(property, { numRuns: scaledRunCount(8) });
+});
+
+test("a witness needs no external address, and can have its own flavor", () => {
+  const raw = dualStack({
+    datacenters: { a: { witness: true }, b: {}, c: {} },
+    database: { flavor: { a: "tiny", b: "large", c: "large" } },
+    appServers: { app: { perDatacenter: { b: 1, c: 2 } } },
+    mayReplace: ["witness-a"],
+  });
+  const external = structuredClone(raw.external) as { ipv4: object };
+  external.ipv4 = { ...external.ipv4, loadBalancers: ["203.0.113.11-203.0.113.12"] };
+  const { spec, problems } = validate({ ...raw, external }, "dev");
+  assert.deepEqual(problems, []);
+  assert.equal(createPlan(spec!).witness!.flavor, "tiny");
+});
+
+test("the reported Galera cluster size excludes the witness, which holds no data", () => {
+  const size = (addresses: string) =>
+    DATABASE_ENGINES.galera!.parseStatus(
+      new Map(Object.entries({ wsrep_cluster_size: "3", wsrep_incoming_addresses: addresses })),
+    )!.dataNodeCount;
+  assert.deepEqual(["a,b,c", ",a,b", "a,,b", "a,b,"].map(size), [3, 2, 2, 2]);
+});
+
+const [witnessed, path] = [dualStack(WITH_WITNESS), "datacenters.dc3.witness"];
+testRefusedChange(
+  "converting a full datacenter to a witness in one run is refused",
+  { now: witnessed },
+  path,
+  /would swap/,
+  /two runs.*mayDelete: \[db-dc3]/,
+);
+testRefusedChange(
+  "converting a witness to a full datacenter in one run is refused",
+  { before: witnessed, now: dualStack() },
+  path,
+  /would swap/,
+  /\(with `quorumRisk`\)/,
+);

@@ -1,0 +1,16 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { execOrThrow } from "../../../../clients/exec";
+import { PACKAGE_ROOT } from "../../../../clients/project";
+
+test("the SDK loads the compiler only once a program serializes a function, and keeps all its exports", async () => {
+  const script = `require("./program/startup/trimSdk");
+    const { runtime } = require("@pulumi/pulumi");
+    const isLoaded = () => Object.keys(require.cache).some((path) => /typescript-shim|arborist/.test(path));
+    const wasLoaded = isLoaded();
+    const missing = Object.keys(runtime).filter((name) => runtime[name] === undefined);
+    runtime.serializeFunction(() => 6 * 7).then(({ text }) =>
+      console.log(JSON.stringify([wasLoaded, missing, isLoaded(), text.includes("6 * 7")])));`;
+  const output = await execOrThrow(process.execPath, ["-e", script], { cwd: PACKAGE_ROOT });
+  assert.deepEqual(JSON.parse(output), [false, [], true, true]);
+});
