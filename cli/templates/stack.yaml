@@ -43,7 +43,7 @@ config:
   ha-cluster:image: debian-13
   ha-cluster:loadBalancers: { flavor: m1.small }
 
-  # Groups of application servers. The runtime is python, php, rails or java.
+  # Groups of application servers. The runtime is python, php, rails, java, node or static.
   # A group runs a sample application until you give it a `release`.
   ha-cluster:appServers:
     app: { runtime: python, perDatacenter: 1, flavor: m1.small }

@@ -5,6 +5,7 @@ import { getDatabaseEngine } from "../tiers/database/engines";
 import { pickEngineSettings } from "../tiers/database/schema";
 import type { RequestCapacity } from "../tiers/app/capacity";
 import { getAppRuntime } from "../tiers/app/runtimes";
+import { expandRuntimeShorthand } from "../tiers/app/runtimeShorthands";
 import { stripKeyComment } from "./checks/authorizedKeys";
 import { stripTrailingSlashes } from "./checks/routing";
 import { normalizeDate, servingDatacenterNames } from "./checks/quorum";
@@ -50,6 +51,9 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     datacenterNames = serving,
   ): Record<string, T> =>
     Object.fromEntries(datacenterNames.map((name) => [name, typeof value === "object" ? value[name]! : value]));
+  const appGroups = sortedEntries(file.appServers).map(
+    ([name, group]) => [name, expandRuntimeShorthand(group)] as const,
+  );
   return {
     customer,
     clusterName: file.clusterName ?? customer,
@@ -80,7 +84,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       ...(file.loadBalancers.bootVolume && { bootVolume: file.loadBalancers.bootVolume }),
       packages: file.loadBalancers.packages,
     },
-    appServers: sortedEntries(file.appServers).map(([name, group]) => ({
+    appServers: appGroups.map(([name, group]) => ({
       name,
       serversNamed: group.serversNamed ?? name,
       runtime: group.runtime,

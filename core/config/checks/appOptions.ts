@@ -3,6 +3,7 @@ import { ENTRY_POINT_KEYS } from "../../tiers/app/entryPoint";
 import { APP_OPTION_KEYS, type AppOptions, normalizeReleasePath } from "../../tiers/app/options";
 import { isJarRelease } from "../../tiers/app/release";
 import { RUNTIMES } from "../../tiers/app/runtimes";
+import { expandRuntimeShorthand, RUNTIME_NAMES, RUNTIME_SHORTHANDS } from "../../tiers/app/runtimeShorthands";
 import { SMTP_PASSWORD_VARIABLE } from "../../tiers/app/smtp";
 import { PROXIED_APP_ENDPOINT } from "../../tiers/app/proxy/proxySettings";
 import { normalizeUrlPrefix, servesStaticFiles } from "../../tiers/app/staticFiles";
@@ -30,6 +31,7 @@ export function* checkAppOptions(name: string, group: Group): Generator<Problem>
   for (const check of [
     checkKeyCombinations,
     checkRuntimeSupport,
+    checkPublishedFolder,
     checkPaths,
     checkAssetFolders,
     checkSmtp,
@@ -67,7 +69,7 @@ function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
     };
   if (group.jar !== undefined && isJarRelease(group.release))
     yield { key: ["jar"], cause: "has no effect, because the release itself is a jar", hint: "remove it" };
-  if (group.packageIndex !== undefined && !hasKey(group, "dependencies"))
+  if (group.packageIndex !== undefined && !hasKey(expandRuntimeShorthand(group), "dependencies"))
     yield {
       key: ["packageIndex"],
       cause: "applies only to `dependencies`, which is not set",
@@ -85,9 +87,9 @@ function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
 
 function* checkRuntimeSupport(group: Group): Generator<GroupProblem> {
   const { runtime = "", dependencies } = group;
-  if (!Object.hasOwn(RUNTIMES, runtime)) return;
+  if (!RUNTIME_NAMES.includes(runtime)) return;
   const listRuntimesWith = (key: keyof AppOptions): string[] =>
-    Object.keys(RUNTIMES).filter((name) => RUNTIMES[name]!.supportedOptions.includes(key));
+    RUNTIME_NAMES.filter((name) => (RUNTIMES[name] ?? RUNTIME_SHORTHANDS[name]!).supportedOptions.includes(key));
   for (const key of APP_OPTION_KEYS) {
     const supported = listRuntimesWith(key);
     if (group[key] !== undefined && supported.length > 0 && !supported.includes(runtime))
@@ -98,7 +100,7 @@ function* checkRuntimeSupport(group: Group): Generator<GroupProblem> {
       };
   }
   for (const [name, value] of sortedEntries(group.phpSettings)) {
-    const problem = value === undefined ? undefined : RUNTIMES[runtime]!.checkSetting?.(name, value);
+    const problem = value === undefined ? undefined : RUNTIMES[runtime]?.checkSetting?.(name, value);
     if (problem) yield { key: ["phpSettings", name], ...problem };
   }
   const jarRuntimes = listRuntimesWith("jar");
@@ -108,12 +110,23 @@ function* checkRuntimeSupport(group: Group): Generator<GroupProblem> {
       cause: `is a jar, which runtime ${runtime} cannot run`,
       hint: `set \`runtime\` to ${jarRuntimes.join(" or ")}`,
     };
-  const installer = DEPENDENCY_INSTALLERS[runtime];
-  if (installer && dependencies !== undefined && !findDependencyInstaller(group))
+  const expanded = expandRuntimeShorthand(group);
+  const installer = DEPENDENCY_INSTALLERS[expanded.runtime!];
+  if (installer && dependencies !== undefined && !findDependencyInstaller(expanded))
     yield {
       key: ["dependencies"],
       cause: `${quote(dependencies)} is not a dependency file of runtime ${runtime}`,
       hint: `write \`${installer.exampleFile}\` or \`package.json\`, or install the dependencies with a \`build\` command`,
+    };
+}
+
+function* checkPublishedFolder(group: Group): Generator<GroupProblem> {
+  const isBuilt = group.dependencies !== undefined || group.build !== undefined;
+  if (RUNTIME_SHORTHANDS[group.runtime ?? ""]?.publishesRelease && isBuilt && !hasKey(group, "documentRoot"))
+    yield {
+      key: ["documentRoot"],
+      cause: "is missing, so the site's sources and dependencies would be public",
+      hint: "set it to the folder that the build writes, such as `dist`, or to `.` to publish the whole release",
     };
 }
 
@@ -199,7 +212,7 @@ function* checkStaticFolders(group: Group): Generator<GroupProblem> {
 /** Rejects a `PORT` or `SERVER_PORT` in `environment` that would make a jar or `command` listen on the wrong port. */
 function* checkPortVariables(group: Group): Generator<GroupProblem> {
   const isJar = group.jar !== undefined || isJarRelease(group.release);
-  const names = group.command !== undefined ? ["PORT"] : isJar ? ["PORT", "SERVER_PORT"] : [];
+  const names = expandRuntimeShorthand(group).command !== undefined ? ["PORT"] : isJar ? ["PORT", "SERVER_PORT"] : [];
   const port = String(servesStaticFiles(group) ? PROXIED_APP_ENDPOINT.port : group.port);
   for (const name of names.filter((each) => (group.environment?.[each] ?? port) !== port))
     yield {

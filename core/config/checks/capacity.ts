@@ -1,5 +1,6 @@
 import { countConcurrentRequests } from "../../tiers/app/capacity";
 import { RUNTIMES } from "../../tiers/app/runtimes";
+import { expandRuntimeShorthand } from "../../tiers/app/runtimeShorthands";
 import type { Problem } from "../problems";
 import type { PartialStackFile } from "../schema/draft";
 import { formatKeyPath } from "../schema/messages";
@@ -10,7 +11,7 @@ import { formatKeyPath } from "../schema/messages";
  */
 export function* checkProcessAndThreadCounts(name: string, { appServers }: PartialStackFile): Generator<Problem> {
   const group = appServers?.[name];
-  const runtime = RUNTIMES[group?.runtime ?? ""];
+  const runtime = RUNTIMES[expandRuntimeShorthand(group ?? {}).runtime ?? ""];
   const explicitKeys = (["processes", "threads"] as const).filter((key) => group?.[key] !== undefined);
   if (!group || !runtime || explicitKeys.length === 0) return;
   const { capacity, fixedCapacitySetting } = runtime;

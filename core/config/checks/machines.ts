@@ -1,7 +1,7 @@
 import { checkDatabase } from "./database";
 import type { Problem } from "../problems";
 import { RELEASE_TRANSFER_PORT } from "../spec";
-import { RUNTIMES } from "../../tiers/app/runtimes";
+import { RUNTIME_NAMES } from "../../tiers/app/runtimeShorthands";
 import { DATABASE_ENGINES } from "../../tiers/database/engines";
 import { checkProcessAndThreadCounts } from "./capacity";
 import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
@@ -41,7 +41,7 @@ export function* checkServerSettings(draft: PartialStackFile): Generator<Problem
   for (const [name, group] of sortedEntries(draft.appServers)) {
     yield* checkPerDatacenterMap(["appServers", name, "perDatacenter"], group?.perDatacenter, datacenters, serving);
     yield* checkPerDatacenterMap(["appServers", name, "flavor"], group?.flavor, datacenters, serving);
-    yield* checkValueIsSupported(formatKeyPath(["appServers", name, "runtime"]), group?.runtime, Object.keys(RUNTIMES));
+    yield* checkValueIsSupported(formatKeyPath(["appServers", name, "runtime"]), group?.runtime, RUNTIME_NAMES);
     yield* checkProcessAndThreadCounts(name, draft);
     yield* checkEnvironmentVariables(name, group);
     for (const kind of ["worker", "job"] as const)

@@ -139,8 +139,8 @@ export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundle
     if (inUse === undefined || inUse === planned.runtime) continue;
     found.set(planned.group, {
       path: formatKeyPath(["appServers", planned.group, "runtime"]),
-      cause: `is ${planned.runtime}, but the group's servers run a ${inUse} release`,
-      hint: `set it back to ${inUse}. To switch to ${planned.runtime}, add a new group, run \`pulumi up\` and deploy to it. Then use that group in \`services\` and remove this one`,
+      cause: `was changed, but the group's servers run a ${inUse} release`,
+      hint: `restore the previous value. To switch the runtime, add a new group, run \`pulumi up\` and deploy to it. Then use that group in \`services\` and remove this one`,
     });
   }
   return [...found.values()];

@@ -22,7 +22,7 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.runtime": {
     effect: "refused",
     details:
-      "An application release is built for one runtime. Add a server group with the new runtime, then point the services to that group",
+      "An application release is built for one runtime. Add a server group with the new runtime, then point the services to that group. Only `python`, `node` and `static` can replace each other in place",
   },
   "appServers.<name>.release": {
     effect: "restart",

@@ -112,9 +112,9 @@ export const appOptionsSchema = z.object({
       limits: "not inside a `shared` or `writable` folder",
     }),
   documentRoot: text("the path of a folder in the release", "public_html").optional().register(docs, {
-    description: "The folder that Apache serves, or `.` for the whole release",
-    default: "[detected](php.md#document-root)",
-    limits: "PHP only",
+    description: "The folder that the web server serves, or `.` for the whole release",
+    default: "[detected](php.md#document-root) for PHP; `.` for a static site",
+    limits: "PHP and static sites only",
   }),
   smtp: z
     .strictObject({

@@ -32,9 +32,10 @@ export const appServersSchema = z
     z.string(),
     z
       .strictObject({
-        runtime: text("the name of a runtime", "python")
-          .default("python")
-          .register(docs, { description: "The application's runtime", limits: "`java`, `php`, `python` or `rails`" }),
+        runtime: text("the name of a runtime", "python").default("python").register(docs, {
+          description: "The application's runtime",
+          limits: "`java`, `node`, `php`, `python`, `rails` or `static`",
+        }),
         processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4).optional().register(docs, {
           description:
             "The number of application processes on each server. `processes` × `threads` determines how many [concurrent requests](capacity.md#workers) a server handles",

@@ -194,6 +194,6 @@ testRefusedChange(
   "changing the runtime of a deployed group is refused",
   { now: dualStack({ appServers: { app: { runtime: "php" } } }) },
   "appServers.app.runtime",
-  /is php, but the group's servers run a python release/,
-  /set it back to python\. To switch to php, add a new group/,
+  /was changed, but the group's servers run a python release/,
+  /restore the previous value\. To switch the runtime, add a new group/,
 );
