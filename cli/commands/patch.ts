@@ -15,6 +15,8 @@ import {
 import { createPatchActions, queryServerUpdateStatus } from "../../operations/patch/actions";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../operations/patch/order";
 import { type PatchOutcome, runPatchRollout } from "../../operations/patch/rollout";
+import { groupBy } from "../../core/plan/lint/report";
+import { getAppGroupName } from "../../core/tiers/app/runningRelease";
 import { formatPatchPlan, formatPatchPlanJson } from "../../operations/patch/formatPlan";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
@@ -128,7 +130,13 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
   );
   if (errors.length > 0)
     return printAndReturnExitCode(`Cannot list the pending updates. Nothing was changed.\n${errors.join("\n")}`, 2);
-  const planned = inspected.map(({ server, facts }) => ({ ...server, facts: facts as ServerUpdateStatus }));
+  const appServers = deployed.machines.filter(({ role }) => role === "app-server");
+  const groups = [...groupBy(appServers, getAppGroupName).values()];
+  const planned = inspected.map(({ server, facts }) => ({
+    ...server,
+    facts: facts as ServerUpdateStatus,
+    isOnlyServer: groups.some((members) => members.length === 1 && members[0]!.id === server.id),
+  }));
   if (options.json) return printAndReturnExitCode(formatPatchPlanJson(planned, active, options.reboot), 0);
   console.log(`stack ${stackName}: all ${deployed.machines.length} servers are healthy\n`);
   console.log(formatPatchPlan(planned, active, options.reboot, options.list === true));

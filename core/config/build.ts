@@ -4,6 +4,7 @@ import { DEFAULT_KEEP_DAYS } from "../tiers/backup/schema";
 import { getDatabaseEngine } from "../tiers/database/engines";
 import { pickEngineSettings } from "../tiers/database/schema";
 import type { RequestCapacity } from "../tiers/app/capacity";
+import { countServersByDatacenter } from "../tiers/app/countServersByDatacenter";
 import { getAppRuntime } from "../tiers/app/runtimes";
 import { expandRuntimeShorthand } from "../tiers/app/runtimeShorthands";
 import { stripKeyComment } from "./checks/authorizedKeys";
@@ -90,7 +91,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       runtime: group.runtime,
       capacity: buildRequestCapacity(group),
       port: group.port,
-      count: perDatacenter(group.perDatacenter),
+      count: countServersByDatacenter(group.perDatacenter, serving),
       slots: slots.groups[name]!,
       flavor: perDatacenter(group.flavor),
       image: group.image ?? file.image,

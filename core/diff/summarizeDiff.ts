@@ -112,7 +112,7 @@ export function summarizeDiff(
     ]),
     ...change.replaced.map(({ planned, reasons }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: DELETED and recreated, ${reasons.join(", ")}; ${RECREATION_NOTICES[planned.role]}; one server at a time`,
+      `${planned.id}: DELETED and recreated, ${reasons.join(", ")}; ${describeRecreation(planned)}; one server at a time`,
     ]),
     ...pushed.map(({ planned, files }): [string, string] => [
       planned.datacenter,
@@ -166,6 +166,10 @@ export function summarizeDiff(
     ({ planned }) => change.password?.isDue === true && restartsOnPasswordRotation(planned, bundles[planned.id]),
   );
   const stopped = [...restarted, ...forPassword, ...change.resized, ...change.replaced].map(({ planned }) => planned);
+  const released = pushed.filter(({ files }) => files.includes(TARGET_RELEASE_FILE)).map(({ planned }) => planned);
+  const outages = [...new Set([...stopped, ...released].filter(isOnlyServer).map(({ id }) => id))].map(
+    (id) => `${id} is the only server of its group, so its application is DOWN during the change`,
+  );
   return [
     ...sorted.map(([datacenter, line], index) =>
       `${(datacenter === sorted[index - 1]?.[0] ? "" : datacenter).padEnd(width)}  ${line}`.trimEnd(),
@@ -175,8 +179,23 @@ export function summarizeDiff(
     ...(stopped.some(({ volume }) => volume)
       ? ["storage: access to shared folders pauses each time NFS moves to the other data node"]
       : []),
-    ...describeCustomerImpact(change, losses, stopped.length > 0, deployed).map(formatCustomerLine),
+    ...describeCustomerImpact(
+      change,
+      [...losses, ...outages],
+      stopped.some((node) => !isOnlyServer(node)),
+      deployed,
+    ).map(formatCustomerLine),
   ];
+}
+
+function isOnlyServer(node: PlannedServer): boolean {
+  return node.role === "app-server" && node.neighbours.length === 0;
+}
+
+function describeRecreation(node: PlannedServer): string {
+  return node.role === "app-server" && isOnlyServer(node) && node.release === undefined
+    ? "its releases are LOST, so deploy the application again afterwards"
+    : RECREATION_NOTICES[node.role];
 }
 
 /** IDs of the servers that must be in service before any other server is stopped. */

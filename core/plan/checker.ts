@@ -37,7 +37,7 @@ export function planChecker(plan: Plan, { syncGroup, haproxy }: PlannedLoadBalan
   );
   const vip = syncGroup.instances.find(({ name }) => name === "EXTERN")?.virtualAddress.address;
   return {
-    backends: haproxy.backends
+    backends: omitLocalBackends(plan, haproxy.backends)
       .filter(({ check, servers }) => check.kind !== "none" && servers.length > 0)
       .map(({ name, check }) => ({ name, lagSeconds: computeLagSeconds(check, haproxy.timers) })),
     ports,
@@ -45,6 +45,19 @@ export function planChecker(plan: Plan, { syncGroup, haproxy }: PlannedLoadBalan
     ...(vip !== undefined && { vip }),
     mustForward: plan.source === "openstack",
   };
+}
+
+/**
+ * Omits the backends whose cloud servers are all in one datacenter, unless the cluster has no other application. If that
+ * datacenter is cut off, they would count in its favor, and the side with the database would give up the VIPs.
+ */
+function omitLocalBackends({ appServers }: Plan, backends: readonly Backend[]): readonly Backend[] {
+  const datacenters = new Map(appServers.flatMap((each) => (each.host ? [] : [[each.hostname, each.datacenter]])));
+  const countDatacenters = ({ servers }: Backend): number =>
+    new Set(servers.flatMap(({ name }) => datacenters.get(name) ?? [])).size;
+  return backends.some((each) => countDatacenters(each) > 1)
+    ? backends.filter((each) => countDatacenters(each) !== 1)
+    : backends;
 }
 
 /** The health checks of two load balancers are up to one check apart, and a checker reads them once a second. */

@@ -146,13 +146,13 @@ export const networkFaults: Fault[] = [
   }),
   defineScriptedFault({
     name: "app-servers-gone",
-    description: "all application servers in the active load balancer's datacenter stop responding",
+    description: "all application servers in one datacenter stop responding, preferably the active load balancer's",
     kind: "other",
-    listAffectedServers: ({ fleet, activeBalancer: active }) => listAppServers(fleet, datacenterOf(fleet, active)),
+    listAffectedServers: ({ fleet, activeBalancer: active }) => listNearestAppServers(fleet, active),
     scripts: ({ fleet, activeBalancer: active }) =>
       // Keep SSH open so that the fault can be reverted.
       assignScriptsToServers(
-        listAppServers(fleet, datacenterOf(fleet, active)),
+        listNearestAppServers(fleet, active),
         renderPacketFilterScripts("", { in: "tcp dport != 22 drop", out: "tcp sport != 22 drop" }),
       ),
   }),
@@ -175,9 +175,12 @@ function externalAddress(fleet: Fleet, machine: string): string {
   return fleet.outputs.servers[machine]!.external!.ipv4;
 }
 
-function listAppServers(fleet: Fleet, datacenter: string): string[] {
-  const servers = fleet.outputs.servers;
-  return fleet.listServers("app-server").filter((name) => servers[name]!.datacenter === datacenter);
+/** Lists the application servers in a load balancer's datacenter or, if that has none, in the next one that has. */
+function listNearestAppServers(fleet: Fleet, balancer: string): string[] {
+  const byDatacenter = [datacenterOf(fleet, balancer), ...listOtherDatacenters(fleet, balancer)].map((datacenter) =>
+    fleet.listServers("app-server").filter((name) => datacenterOf(fleet, name) === datacenter),
+  );
+  return byDatacenter.find(({ length }) => length > 0) ?? [];
 }
 
 /** Returns the sorted MAC addresses of the servers, excluding loopback. */

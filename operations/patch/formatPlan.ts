@@ -4,6 +4,8 @@ import type { PatchTarget } from "./order";
 
 export interface PlannedPatch extends PatchTarget {
   facts: ServerUpdateStatus;
+  /** Whether this is an application server whose group has no other. */
+  isOnlyServer?: boolean;
 }
 
 /** How many updates are listed per server without `--list`. The rest are only counted. */
@@ -26,7 +28,7 @@ export function formatPatchPlan(
       ? ["nothing to do"]
       : [
           `Servers are patched one at a time, in this order. The cluster must be healthy before each one, and the first failure stops the run.`,
-          `Impact on clients: ${describeClientImpact(affected.map(({ role }) => role))}`,
+          `Impact on clients: ${describeClientImpact(affected)}`,
         ]),
   ].join("\n");
 }
@@ -118,7 +120,12 @@ const CLIENT_IMPACT_BY_ROLE: Record<Role, string | undefined> = {
   "app-server": undefined,
 };
 
-function describeClientImpact(roles: readonly Role[]): string {
-  const items = [...new Set(roles)].flatMap((role) => CLIENT_IMPACT_BY_ROLE[role] ?? []);
+function describeClientImpact(servers: readonly PlannedPatch[]): string {
+  const impacts = servers.flatMap(({ name, role, isOnlyServer }) =>
+    isOnlyServer
+      ? `${name} is the only server of its group, so its application is DOWN while it restarts`
+      : (CLIENT_IMPACT_BY_ROLE[role] ?? []),
+  );
+  const items = [...new Set(impacts)];
   return items.length === 0 ? "none, because the other servers keep serving" : items.join("; ");
 }

@@ -1,6 +1,7 @@
 import { checkDatabase } from "./database";
 import type { Problem } from "../problems";
 import { RELEASE_TRANSFER_PORT } from "../spec";
+import { countServersByDatacenter } from "../../tiers/app/countServersByDatacenter";
 import { RUNTIME_NAMES } from "../../tiers/app/runtimeShorthands";
 import { DATABASE_ENGINES } from "../../tiers/database/engines";
 import { checkProcessAndThreadCounts } from "./capacity";
@@ -39,8 +40,7 @@ export function* checkServerSettings(draft: PartialStackFile): Generator<Problem
     };
   }
   for (const [name, group] of sortedEntries(draft.appServers)) {
-    yield* checkPerDatacenterMap(["appServers", name, "perDatacenter"], group?.perDatacenter, datacenters, serving);
-    yield* checkPerDatacenterMap(["appServers", name, "flavor"], group?.flavor, datacenters, serving);
+    yield* checkGroupPlacement(name, group, datacenters, serving);
     yield* checkValueIsSupported(formatKeyPath(["appServers", name, "runtime"]), group?.runtime, RUNTIME_NAMES);
     yield* checkProcessAndThreadCounts(name, draft);
     yield* checkEnvironmentVariables(name, group);
@@ -66,6 +66,27 @@ export function* checkServerSettings(draft: PartialStackFile): Generator<Problem
       };
     }
   }
+}
+
+function* checkGroupPlacement(
+  name: string,
+  group: NonNullable<PartialStackFile["appServers"]>[string],
+  datacenters: string[] | undefined,
+  serving: string[],
+): Generator<Problem> {
+  const path = ["appServers", name, "perDatacenter"];
+  const { perDatacenter = 1, flavor } = group ?? {};
+  const counts = countServersByDatacenter(perDatacenter, serving);
+  const used = serving.filter((datacenter) => counts[datacenter]! > 0);
+  yield* checkPerDatacenterMap(path, perDatacenter, datacenters, serving, []);
+  yield* checkPerDatacenterMap(["appServers", name, "flavor"], flavor, datacenters, serving, used);
+  const written = typeof perDatacenter === "number" ? [perDatacenter] : Object.values(perDatacenter);
+  if (serving.length > 0 && used.length === 0 && written.every((count) => count === 0))
+    yield {
+      path: formatKeyPath(path),
+      cause: "leaves the group without servers",
+      hint: `give it at least one, as in \`{ ${serving[0]!}: 1 }\`, or remove the group`,
+    };
 }
 
 /** The environment variables that the runtimes' own configuration depends on. */
@@ -104,17 +125,18 @@ function* checkEnvironmentVariables(
   }
 }
 
-/** Checks that a per-datacenter map has an entry for each datacenter in `required`, and no other entries. */
+/** Checks that a per-datacenter map has an entry for each datacenter in `required`, and none outside `allowed`. */
 export function* checkPerDatacenterMap(
   path: KeyPathSegment[],
   value: unknown,
   datacenters: string[] | undefined,
-  required = datacenters ?? [],
+  allowed = datacenters ?? [],
+  required = allowed,
 ): Generator<Problem> {
   if (typeof value !== "object" || value === null || !datacenters) return;
   for (const name of sortedKeys(value as Record<string, unknown>)) {
     if (datacenters.includes(name)) {
-      if (!required.includes(name))
+      if (!allowed.includes(name))
         yield {
           path: formatKeyPath([...path, name]),
           cause: `${quote(name)} is a witness datacenter, which has no servers of this kind`,

@@ -1,3 +1,4 @@
+import { countServersByDatacenter } from "../../tiers/app/countServersByDatacenter";
 import type { Problem } from "../problems";
 import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
 import { formatNameList, formatKeyPath, quote } from "../schema/messages";
@@ -152,14 +153,10 @@ export function appServerIds(
 ): string[] {
   if (servers?.hosts)
     return sortedKeys(servers.hosts).map((hostname) => `${servers.serversNamed ?? group}-${hostname}`);
-  return datacenters.flatMap((datacenter) => {
-    const count = servers?.perDatacenter;
-    const countInDatacenter = typeof count === "object" ? count[datacenter] : count;
-    return Array.from(
-      { length: countInDatacenter ?? 0 },
-      (_, index) => `${servers?.serversNamed ?? group}-${datacenter}-${index + 1}`,
-    );
-  });
+  return Object.entries(countServersByDatacenter(servers?.perDatacenter ?? 0, datacenters)).flatMap(
+    ([datacenter, length]) =>
+      Array.from({ length }, (_, index) => `${servers?.serversNamed ?? group}-${datacenter}-${index + 1}`),
+  );
 }
 
 function* checkInterfaces({ interfaces }: PartialStackFile): Generator<Problem> {

@@ -1,6 +1,8 @@
 import type { Problem } from "../../config/problems";
 import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
+import { groupBy } from "../../plan/lint/report";
+import { datacenterOf } from "./departures";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { fileInBundle } from "../files";
@@ -13,9 +15,18 @@ const DATABASE_BACKEND = "database";
  * Refuses a change that replaces all servers of a service at once, because its clients would get no response in the
  * meantime.
  */
-export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
-  const keptHostnames = new Set(kept.map(({ planned }) => planned.hostname));
+export function checkServiceContinuity(plan: Plan, deployed: Deployed, change: Change): Problem[] {
+  const keptHostnames = new Set(change.kept.map(({ planned }) => planned.hostname));
   const problems: Problem[] = [];
+  const movedGroups = findMovedGroups(plan, deployed, change);
+  for (const [group, servers] of movedGroups) {
+    if (servers.length === 0) continue;
+    problems.push({
+      path: formatKeyPath(["appServers", group, "perDatacenter"]),
+      cause: `keeps none of the group's servers (${formatNameList(servers)}), so the new ones could not take over from them`,
+      hint: "use two runs: first add the new servers, then remove the old ones",
+    });
+  }
   const backends = plan.loadBalancers[0]?.haproxy.backends ?? [];
   // Earlier versions gave some services a second backend for WebSockets.
   const before = deployedBackendNames(deployed).filter(
@@ -37,6 +48,7 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
       continue;
     if (!renamed && !hasDeployedServer(name, deployed)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
+    if (group && movedGroups.has(group.group)) continue;
     const removedGroups = deployed.bootstrappedGroups.filter(
       (each) => !plan.appServers.some((app) => app.serversNamed === each),
     );
@@ -51,6 +63,31 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }:
     });
   }
   return problems;
+}
+
+/** Finds the groups whose servers all move to other datacenters, each with the old servers that are not declared lost. */
+function findMovedGroups(
+  plan: Plan,
+  deployed: Deployed,
+  { kept, leaving, unreachable }: Change,
+): Map<string, string[]> {
+  const datacenters = deployed.servers.filter(({ role }) => role === "load-balancer").map(({ id }) => datacenterOf(id));
+  const moved = new Map<string, string[]>();
+  if (kept.length === 0) return moved;
+  for (const [group, servers] of groupBy(plan.appServers, (each) => each.group)) {
+    if (kept.some(({ planned }) => servers.some(({ id }) => id === planned.id))) continue;
+    const old = datacenters.flatMap((datacenter) =>
+      leaving
+        .filter(({ id, pushed }) => pushed && id.replace(/-\d+$/, "") === `${servers[0]!.serversNamed}-${datacenter}`)
+        .map(({ id }) => ({ id, isLost: unreachable.includes(id) || unreachable.includes(`lb-${datacenter}`) })),
+    );
+    if (old.length > 0)
+      moved.set(
+        group,
+        old.flatMap(({ id, isLost }) => (isLost ? [] : id)),
+      );
+  }
+  return moved;
 }
 
 function listBalancerConfigs(bundles: Deployed["bundles"]): string[] {

@@ -9,6 +9,7 @@ import { checkCertificates, listCertificateWarnings } from "./certificates";
 import { warnTooManyDatabaseConnections } from "./connections";
 import { checkFirewall } from "./firewall";
 import { checkListeners } from "./listeners";
+import { warnGroupsWithoutRedundancy } from "./redundancy";
 import { checkTimers, warnSlowFailover } from "./timers";
 import { checkVips } from "./vips";
 import { checkVrrp } from "./vrrp";
@@ -43,6 +44,7 @@ export function listPlanWarnings(spec: Spec, planned: Plan, now: Date, deployed:
     ...listCertificateWarnings(spec, planned, now, deployed),
     ...warnSlowFailover(planned),
     ...warnTooManyDatabaseConnections(planned),
+    ...warnGroupsWithoutRedundancy(planned),
     ...(deployed.isDeployed === false ? [] : checkNewCluster(spec, planned, now)),
   ];
 }

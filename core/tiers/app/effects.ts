@@ -119,7 +119,8 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   },
   "appServers.<name>.perDatacenter": {
     effect: "come and go",
-    details: "New servers copy the current release from another server of the group before they receive requests",
+    details:
+      "New servers copy the current release from another server of the group before they receive requests. A run must keep at least one of the group's servers",
   },
   "appServers.<name>.flavor": {
     effect: "stop",

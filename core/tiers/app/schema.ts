@@ -51,11 +51,12 @@ export const appServersSchema = z
           description: "The port on which the servers receive requests from the load balancers",
           limits: "not 22, 920 or 9201; with `static`, also not 9202",
         }),
-        perDatacenter: perDatacenterSchema(wholeNumber("a number of servers", 1, 20, 1), "a number of servers", "1")
+        perDatacenter: perDatacenterSchema(wholeNumber("a number of servers", 0, 20, 1), "a number of servers", "1")
           .default(1)
           .register(docs, {
-            description: "The number of servers in each datacenter, as one number or a map by datacenter",
-            limits: "1 to 20",
+            description:
+              "The number of servers in each datacenter, as one number or a map by datacenter. A map may [leave out datacenters](change-a-cluster.md#small-groups)",
+            limits: "0 to 20; at least one server in all",
           }),
         flavor: flavorSchema()
           .default("m1.small")

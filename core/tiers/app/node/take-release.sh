@@ -49,6 +49,12 @@ stage_initial_release() {
         echo "$uploaded" >"$INCOMING/release"
         return 0
     fi
+    # A recreated cloud server has lost its group's only copy. An existing host may be replacing one that still serves.
+    if ! grep -qs . "$peers_file" && [ -e "$INCOMING/files/etc/network/interfaces" ]; then
+        log "warning: $(uname -n) is the only server of its group, and has no release. Deploy the application again."
+        echo $SAMPLE_RELEASE >"$INCOMING/release"
+        return 0
+    fi
     fail "this server has no release, and cannot copy one from a peer in its group:
 $(cat "$INCOMING/answers")
 Repair one of the peers (systemctl status app app-release.socket), then run pulumi up again. If no peer is left, see

@@ -246,3 +246,10 @@ describe("the decommission step", () => {
     });
   });
 });
+
+test("says that a group's only server is down while it restarts", () => {
+  const stack = (environment: object) => dualStack({ appServers: { app: { perDatacenter: { dc2: 1 }, environment } } });
+  const summary = summarizeStackChange(stack({ A: "2" }), stack({ A: "1" })).join("\n");
+  assert.match(summary, /^customers: app-dc2-1 is the only server of its group, so its application is DOWN/m);
+  assert.doesNotMatch(summary, /keep serving/);
+});

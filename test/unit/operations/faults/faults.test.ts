@@ -128,3 +128,18 @@ describe("injecting a fault on slow servers", () => {
     assert.deepEqual(stopped, ["a", "b"]);
   });
 });
+
+test("app-servers-gone strikes the next datacenter if the active load balancer's has no application servers", () => {
+  const servers: Record<string, { role: string; datacenter: string }> = {
+    lb1: { role: "load-balancer", datacenter: "dc1" },
+    lb2: { role: "load-balancer", datacenter: "dc2" },
+    lb3: { role: "load-balancer", datacenter: "dc3" },
+    app1: { role: "app-server", datacenter: "dc1" },
+    app2: { role: "app-server", datacenter: "dc2" },
+  };
+  const listServers = (role: string): string[] => Object.keys(servers).filter((name) => servers[name]!.role === role);
+  const fleet = { outputs: { servers }, listServers } as unknown as Fleet;
+  const fault = faults.find(({ name }) => name === "app-servers-gone")!;
+  assert.deepEqual(fault.listAffectedServers({ fleet, activeBalancer: "lb2" }), ["app2"]);
+  assert.deepEqual(fault.listAffectedServers({ fleet, activeBalancer: "lb3" }), ["app1"]);
+});

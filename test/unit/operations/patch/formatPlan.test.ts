@@ -82,3 +82,9 @@ test("warns about a failed apt source, even if the server needs nothing", () => 
     /warning: no updates from \S+ bookworm-backports/,
   );
 });
+
+test("says that patching a group's only server takes its application down", () => {
+  const facts = parseServerUpdateStatus(STATUS_WITH_UPDATES);
+  const server = { name: "dev-app-dc1-1", id: "app-dc1-1", role: "app-server" as const, facts, isOnlyServer: true };
+  assert.match(formatPatchPlan([server], undefined, "needed", false), /Impact on clients: dev-app-dc1-1 is .* DOWN/);
+});

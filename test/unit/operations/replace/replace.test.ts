@@ -238,7 +238,7 @@ describe("ha-cluster replace", () => {
     const target = findReplacementTarget("app-dc1-1", groups);
     assert.match(
       checkReplacementSafety(target, { ...createVerifyResult(), deployed: groups })!,
-      /^no other server of its group is healthy/,
+      /is the only server of its group.* drain --force dev-app-dc1-1$/,
     );
   });
 

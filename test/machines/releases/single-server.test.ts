@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "../../../clients/poll";
+import { createPlan } from "../../../core/plan/plan";
+import { bundleFiles } from "../../../core/render/bundle";
+import { renderServerFiles } from "../../../core/render/files";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { dualStack, specOf } from "../../support/specs";
+import { bootApp, pushApp } from "../harness/apps";
+import { assertDone } from "../harness/databases";
+import { requestApp } from "../harness/releases";
+import { Site } from "../harness/site";
+
+test("a group's only server starts again after it was recreated, and runs jobs without any load balancer", async (t) => {
+  const site = Site.open();
+  t.after(() => site.close());
+  const plan = createPlan(specOf(dualStack({ appServers: { app: { perDatacenter: { dc3: 1 } } } })));
+  const node = { ...plan.appServers[0]!, jobs: { report: { schedule: "@yearly", command: "echo the job ran" } } };
+  const machine = await bootApp(site, "app1", node);
+
+  const files = bundleFiles(renderServerFiles(plan, node, readNodeFiles().samples));
+  const { stdout } = assertDone(await pushApp(machine, node, files));
+  assert.match(stdout, /^warning: .* is the only server of its group, and has no release/m);
+  assert.match(await requestApp(machine, node), /^ok/);
+
+  await machine.output("systemctl start app-job-report");
+  await until(
+    "the job to run",
+    () => machine.output("journalctl -o cat -u 'app-*'"),
+    (journal) => /^the job ran$/m.test(journal),
+  );
+});
