@@ -1,9 +1,11 @@
 import type { z } from "zod";
-import "./program/startup/trimSdk";
-import "./program/startup/ending";
 import type { stackFileSchema } from "./core/config/schema/stackFile";
 import runProgram from "./index";
 import type { ClusterOutputs } from "./program/declareCluster";
+import { failUnfinishedRun } from "./program/failUnfinishedRun";
+
+// On import, because a program can also stall before it declares its cluster.
+failUnfinishedRun();
 
 export type { ClusterOutputs };
 

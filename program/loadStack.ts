@@ -24,6 +24,7 @@ import { planTenants } from "../core/plan/tenants";
 import { renderServerFiles } from "../core/render/files";
 import { checkRenderedFiles } from "../core/render/lint/lint";
 import { type Releases, addReleasePathsToPlan } from "../core/tiers/app/release";
+import { getProjectRoot } from "./getProjectRoot";
 import type { RunOptions } from "./options";
 import { failOnProblems, logWarnings } from "./report";
 
@@ -53,14 +54,14 @@ export interface LoadedStack {
  */
 export async function loadStack(options: RunOptions, givenConfig?: Record<string, unknown>): Promise<LoadedStack> {
   const name = pulumi.getStack();
-  const folder = process.cwd();
+  const folder = getProjectRoot();
   const usesStackFile = givenConfig === undefined;
   const project = readProjectFile(folder);
   const config = givenConfig ?? omitInapplicableDefaults(readPulumiConfig(), project);
   const nodeFiles = readServerScripts();
   const deployed = await readDeployedState(name);
 
-  const loaded = validateAndPlan(config, name, new Date(), deployedLayout(deployed));
+  const loaded = validateAndPlan(config, name, new Date(), deployedLayout(deployed), folder);
   failOnProblems([
     ...(usesStackFile ? checkAmbiguousValues(folder, name, config) : []),
     ...loaded.problems,
@@ -75,7 +76,7 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const plan = completePlan(loaded.plan);
   const replan = (allocated: DeployedFrontNetwork): Plan => {
     const layout = deployedLayout({ ...deployed, routed: { ...deployed.routed, ...allocated } });
-    const result = validateAndPlan(config, name, new Date(), layout);
+    const result = validateAndPlan(config, name, new Date(), layout, folder);
     failOnProblems(result.problems);
     return completePlan(result.plan!);
   };

@@ -1,5 +1,4 @@
 import * as pulumi from "@pulumi/pulumi";
-import * as runtimeState from "@pulumi/pulumi/runtime/state";
 import { ClusterLockedError, type LockServer, OperationLock } from "../clients/lock/operationLock";
 import type { RecordedSshConnection } from "../clients/pulumi/sshAccess";
 import { formatShortCommit } from "../core/diff/author";
@@ -13,7 +12,7 @@ import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 
 /**
- * Takes the operation lock while the checks run, and holds it until the program exits, which is after the last push.
+ * Takes the operation lock while the checks run, and holds it until the program exits, which is after the last step.
  * The lock is not a resource, because that would show as a change in every preview.
  */
 export async function lockCluster(
@@ -40,18 +39,13 @@ export async function lockCluster(
   try {
     const [diff] = await Promise.all([checks, lock.acquire()]);
     lock.start(formatShortCommit(diff.history.author) ?? "");
-    process.once("exit", () => void (hasRunFailed() ? lock.finish("failed", false) : lock.finish("ok", true)));
+    // failUnfinishedRun.ts has set the exit code if a step failed or the engine died.
+    process.once("exit", () => void (process.exitCode ? lock.finish("failed", false) : lock.finish("ok", true)));
     return diff;
   } catch (error) {
     lock.close();
     throw error instanceof ClusterLockedError ? new pulumi.RunError(error.message) : error;
   }
-}
-
-/** If a step fails or the engine dies, the program exits with 0, and only an internal flag of the SDK shows it. */
-function hasRunFailed(): boolean {
-  const { getStore } = runtimeState as unknown as { getStore: () => { terminated?: boolean } };
-  return Boolean(process.exitCode) || getStore().terminated === true;
 }
 
 /** Lists the deployed servers, with their logins. */

@@ -11,6 +11,7 @@ import { PACKAGE_VERSION } from "../../clients/project";
 import type { CloudSession } from "../../clients/openstack/session";
 import { RunNotes } from "../cloud/runNotes";
 import { isTiedToDatacenter } from "../../core/plan/servers";
+import { getProjectRoot } from "../getProjectRoot";
 import { logWarnings } from "../report";
 
 /** Who started this `pulumi up`, and the problems to report if it would overwrite a newer deployment. */
@@ -37,7 +38,7 @@ export async function checkRunHistory(
   overwriteRun: string | undefined,
   openSession: () => Promise<CloudSession>,
 ): Promise<DeploymentHistoryCheck> {
-  const folder = process.cwd();
+  const folder = getProjectRoot();
   const file = getStackFilePath(stack, readProjectFile(folder));
   const ids = servers.filter(isTiedToDatacenter).map(({ machine }) => machine);
   const [author, notes] = await Promise.all([

@@ -1,25 +1,26 @@
 // Avoids work in Pulumi's SDK that takes a quarter of the program's time. This must run before the SDK is loaded.
+// It changes the whole process, so only an entry point loads it: main.js, or a project's, as "ha-cluster/trim-sdk".
 const { existsSync } = require("node:fs");
 const Module = require("node:module");
 const { join } = require("node:path");
 
 /** Loads a file of the SDK only when one of its functions is called. */
-function loadOnFirstCall(file, functionNames) {
+function loadOnFirstCall(file) {
   const path = join(require.resolve("@pulumi/pulumi"), "..", file);
   if (require.cache[path] || !existsSync(path)) return;
-  const placeholder = Object.assign(new Module(path), { filename: path, loaded: true });
-  for (const name of functionNames) {
-    placeholder.exports[name] = (...args) => {
-      if (require.cache[path] === placeholder) delete require.cache[path];
-      return require(path)[name](...args);
-    };
-  }
+  const callLater = (name, ...args) => {
+    if (require.cache[path] === placeholder) delete require.cache[path];
+    return require(path)[name](...args);
+  };
+  // The functions' names depend on the SDK's version.
+  const exports = new Proxy({}, { get: (_, name) => callLater.bind(undefined, name) });
+  const placeholder = Object.assign(new Module(path), { filename: path, loaded: true, exports });
   require.cache[path] = placeholder;
 }
 
 // These load the TypeScript compiler and much of npm, which only dynamic providers and serialized callbacks need.
-loadOnFirstCall("runtime/closure/serializeClosure.js", ["serializeFunction", "serializeFunctionAsync"]);
-loadOnFirstCall("runtime/closure/codePaths.js", ["computeCodePaths", "findWorkspaceRoot"]);
+loadOnFirstCall("runtime/closure/serializeClosure.js");
+loadOnFirstCall("runtime/closure/codePaths.js");
 
 // The SDK records `new Error().stack` for every promise and resource. Apply source maps only to real errors.
 const formatWithSourceMaps = Error.prepareStackTrace;

@@ -77,13 +77,14 @@ func TestConfigurationIsInNoProcessList(t *testing.T) {
 		MonitorAddress: "127.0.0.1:2", Organization: "o", Project: "p", Stack: "s", Pwd: "/", Parallel: 8, DryRun: true,
 		Config: map[string]string{"p:key": "hidden"}, ConfigSecretKeys: []string{"p:key"},
 	}
-	seen := tell(t, request, map[string]any{"typescript": false, "nodeargs": "--no-warnings  --max-semi-space-size=8"})
+	seen := tell(t, request, map[string]any{"typescript": false, "tsconfig": "../tsconfig.json", "nodeargs": "--no-warnings  --max-semi-space-size=8"})
 	same(t, strings.Join(seen.Arguments, " "), "--monitor=127.0.0.1:2 --engine=127.0.0.1:1 --organization=o --project=p --root-directory="+
-		request.Info.RootDirectory+" --stack=s --pwd=/ --parallel=8 --dry-run main.js")
+		request.Info.RootDirectory+" --stack=s --pwd="+request.Info.ProgramDirectory+" --parallel=8 --dry-run main.js")
 	same(t, seen.Node, []string{"--no-warnings", "--max-semi-space-size=8"})
 	same(t, seen.Env["PULUMI_CONFIG"], `{"p:key":"hidden"}`)
 	same(t, seen.Env["PULUMI_CONFIG_SECRET_KEYS"], `["p:key"]`)
 	same(t, seen.Env["PULUMI_NODEJS_TYPESCRIPT"], "false")
+	same(t, seen.Env["PULUMI_NODEJS_TSCONFIG_PATH"], "../tsconfig.json")
 	same(t, seen.Env["HA_CLUSTER_OWN_COMMAND_PLUGIN"], "1")
 }
 

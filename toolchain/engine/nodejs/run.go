@@ -52,7 +52,8 @@ func (h *host) arguments(runner string, request *pulumirpc.RunRequest) []string 
 		"--project="+request.GetProject(),
 		"--root-directory="+info.GetRootDirectory(),
 		"--stack="+request.GetStack(),
-		"--pwd="+request.GetPwd(),
+		// The folder of `main`, as in the official language host. The request's Pwd is the project's root.
+		"--pwd="+info.GetProgramDirectory(),
 		"--parallel="+strconv.Itoa(int(request.GetParallel())),
 	)
 	if request.GetDryRun() {
@@ -64,13 +65,17 @@ func (h *host) arguments(runner string, request *pulumirpc.RunRequest) []string 
 func environment(request *pulumirpc.RunRequest) []string {
 	options := request.GetInfo().GetOptions().GetFields()
 	typescript, given := options["typescript"]
-	return []string{
+	variables := []string{
 		"PULUMI_CONFIG=" + asJSON(request.GetConfig(), "{}"),
 		"PULUMI_CONFIG_SECRET_KEYS=" + asJSON(request.GetConfigSecretKeys(), "[]"),
 		"PULUMI_NODEJS_TYPESCRIPT=" + strconv.FormatBool(!given || typescript.GetBoolValue()),
 		// This host is only installed together with our command plugin; see program/options.ts.
 		"HA_CLUSTER_OWN_COMMAND_PLUGIN=1",
 	}
+	if path := options["tsconfig"].GetStringValue(); path != "" {
+		variables = append(variables, "PULUMI_NODEJS_TSCONFIG_PATH="+path)
+	}
+	return variables
 }
 
 func asJSON[Texts []string | map[string]string](texts Texts, empty string) string {
