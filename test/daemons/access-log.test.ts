@@ -102,7 +102,8 @@ for (const release of ["debian-12", "debian-13"] as const)
       sandbox.curl(`http://${VIP}:443/`);
       assert.equal((await waitForRequest("SSL handshake failure"))["client"], VIP);
       sandbox.curl(`http://${VIP}/`, "-X 'NOT A METHOD'");
-      assert.equal((await waitForRequest("^\\d+\\t400\\t"))["error"], "Invalid request");
+      // The application has responded with 400 to an earlier request, which had a server.
+      assert.equal((await waitForRequest("^\\d+\\t400\\t.*<NOSRV>"))["error"], "Invalid request");
       sandbox.curl(`http://${VIP}:7000/`);
       const { client, status, bytes } = await waitForRequest("\\traw\\t");
       assert.deepEqual([client, status, Number(bytes) > 0], [VIP, null, true]);

@@ -51,9 +51,10 @@ test("the VIPs stay if all load balancers lose the gateway and regain it, which 
   await trio.assertTakeoversDuring(0, async () => {
     trio.runOnGateway("sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=1");
     for (const each of trio.balancers) await untilCheckFails(each, "gateway:external-ipv4");
-    assert.equal(
-      await readGatewayMetrics(active),
-      'gateway_reachable 0 family="ipv4"\ngateway_reachable 1 family="ipv6"',
+    await until(
+      "the metric to show the loss",
+      () => readGatewayMetrics(active),
+      (metrics) => metrics === 'gateway_reachable 0 family="ipv4"\ngateway_reachable 1 family="ipv6"',
     );
     await sleep(2000);
     trio.runOnGateway("sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=0");
