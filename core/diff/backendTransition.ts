@@ -1,5 +1,6 @@
 import type { Backend } from "../plan/haproxy";
 import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
+import { BALANCE_WITH_QUEUE } from "../plan/planHaproxy";
 import {
   parseDefaultCheckHosts,
   HEALTH_CHECKS_FILE,
@@ -120,8 +121,10 @@ export function withTransitionalBackends(
     const { name, check, servers, options } = backend;
     const isReuseConfigured = options?.httpReuse !== undefined || options?.grpc === true;
     const keepsReuse = isReuseConfigured || !servers.some(({ address }) => withoutReuse.includes(address));
+    const isLimited = servers.some(({ address }) => connectionLimits[`${name}/${address}`]);
     return {
       ...backend,
+      ...(isLimited && { balance: options?.balance ?? BALANCE_WITH_QUEUE }),
       ...(reuse && keepsReuse && { reuse }),
       check: check.kind === "http" && relaxed.includes(name) ? { ...check, accepts: "any" } : check,
       servers: servers.map((server) => {

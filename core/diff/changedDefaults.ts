@@ -25,6 +25,13 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
       "access log: requests go to `ha-cluster logs --requests` instead of the journal, and the load balancer overwrites any X-Request-ID header with its own; `haproxy.accessLogDays` sets the retention, and 0 turns both off",
   },
   {
+    path: "/etc/haproxy/haproxy.cfg",
+    before: /^ +balance roundrobin\n( .*\n)* +server .* maxconn /m,
+    after: /^ +balance leastconn\n( .*\n)* +server .* maxconn /m,
+    message:
+      "services with `maxConnectionsPerServer`: requests now go to the server with the fewest connections; `balance: roundrobin` restores the old order",
+  },
+  {
     path: "/etc/ha-cluster/asset-folders",
     before: /^$/,
     after: /./,

@@ -328,6 +328,12 @@ function planServerQueue(
   return { serverQueue: "used", ...(queue !== undefined && { serverTimeout: server + queue }) };
 }
 
+/**
+ * The algorithm for servers with a connection limit. While requests are queued, `roundrobin` queues each new one
+ * without looking for a free server, so a server that returns from a drain would stay idle.
+ */
+export const BALANCE_WITH_QUEUE = "leastconn";
+
 function planServiceBackend(
   spec: Spec,
   service: Service,
@@ -341,7 +347,9 @@ function planServiceBackend(
     name: service.name,
     mode: service.kind,
     check: planServiceCheck(spec, service),
-    balance: options?.balance ?? (service.kind === "http" ? "roundrobin" : "leastconn"),
+    balance:
+      options?.balance ??
+      (service.kind === "http" && typeof maxConnections !== "number" ? "roundrobin" : BALANCE_WITH_QUEUE),
     ...(service.kind === "http" && {
       headers: planClientHeaders(service, release, accessLogDays > 0),
       ...planConnectionReuse(service, apps, release),

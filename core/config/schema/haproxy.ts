@@ -71,7 +71,7 @@ export const backendOptionsSchema = z.object({
   balance: oneOf("roundrobin", "leastconn", "source", "uri", "first").register(docs, {
     description:
       "The balancing algorithm. `source` keeps each client address [on one server](load-balancing.md#stickiness)",
-    default: "`roundrobin`; for TCP, `leastconn`",
+    default: "`roundrobin`; for TCP or with `maxConnectionsPerServer`, `leastconn`",
     limits: "`roundrobin`, `leastconn`, `source`, `first` or, for HTTP, `uri`",
   }),
   weights: z

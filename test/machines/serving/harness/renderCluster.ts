@@ -3,8 +3,7 @@ import { validate } from "../../../../core/config/validate";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { renderSharedFolderFiles } from "../../../../core/tiers/app/render/sharedFolders";
 import { bundleFiles } from "../../../../core/render/bundle";
-import { renderAppServerFiles } from "../../../../core/tiers/app/render/server";
-import { renderLoadBalancerFiles } from "../../../../core/render/files";
+import { renderServerFiles } from "../../../../core/render/files";
 import { renderHaproxy } from "../../../../core/render/haproxy";
 import { type Scripts, selectScriptsForRole } from "../../../../core/render/scripts";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
@@ -46,10 +45,11 @@ export function renderCluster({ stack, serverCount, shared }: ClusterSettings): 
 
   const nodeFiles = readNodeFiles();
   const bundles: Record<string, string> = {};
-  for (const node of plan.loadBalancers) bundles[node.id] = bundleFiles(renderLoadBalancerFiles(plan, node));
+  for (const node of plan.loadBalancers)
+    bundles[node.id] = bundleFiles(renderServerFiles(plan, node, nodeFiles.samples));
   for (const node of plan.appServers)
     bundles[node.id] = bundleFiles([
-      ...renderAppServerFiles(plan, node, nodeFiles.samples),
+      ...renderServerFiles(plan, node, nodeFiles.samples),
       ...renderSharedFolderFiles(node, "198.51.100.201"),
     ]);
   return {

@@ -14,6 +14,7 @@ export async function renderWithRelease(commit: string, settings: ClusterSetting
   try {
     await execOrThrow("sh", ["-c", 'git archive "$0" core | tar -x -C "$1"', commit, folder.path], { cwd: ROOT });
     symlinkSync(join(ROOT, "node_modules"), join(folder.path, "node_modules"));
+    symlinkSync("../../render/app", join(folder.path, "core/tiers/app/render")); // where those files used to be
     const module = join(relative(ROOT, __dirname), "renderCluster.ts");
     cpSync(join(ROOT, module), join(folder.path, module));
     const script = `JSON.stringify(require("./${module}").renderCluster(${JSON.stringify(settings)}))`;
