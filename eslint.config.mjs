@@ -9,6 +9,7 @@ const LAYERS = [
   "components",
   "clients",
   "core/diff",
+  "core/state",
   "core/scripts",
   "core/render",
   "core/secrets",

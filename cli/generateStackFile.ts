@@ -10,7 +10,7 @@ import { sortUnique } from "../core/base/sortUnique";
 import { PULUMI_CONFIG_PREFIX } from "../core/config/engineValues";
 import { formatIp, formatNetwork, nthIp, nthSubnet, parseNetwork } from "../core/config/ip";
 import { formatProblem, formatProblems } from "../core/config/problems";
-import { parseDeployedState } from "../core/diff/parseState";
+import { parseDeployedState } from "../core/state/parseState";
 import { validateAndPlan } from "../core/plan/load";
 import { listServers, type Plan } from "../core/plan/plan";
 import { compareWithQuotas } from "../program/checks/quota";

@@ -1,9 +1,9 @@
 import { type DeployedCluster, type DeployedMachine, readDeployedCluster } from "../clients/pulumi/deployed";
-import { getAppGroupName } from "../core/tiers/app/runningRelease";
 import type { AppServerAccess } from "../operations/app/appServerAccess";
 import { openSelectedStack, type StackSelection } from "./options";
 import { notDeployedMessage } from "./runCommand";
 import { UsageError } from "./subcommand";
+import { getAppGroupName } from "../core/state/ServerFiles";
 
 export interface AppServerSelection extends StackSelection {
   group?: string;

@@ -2,7 +2,7 @@ import { hostname, userInfo } from "node:os";
 import type { MissingGitHistory } from "../core/diff/checkOverwrite";
 import { exec } from "./exec";
 import { PACKAGE_VERSION } from "./project";
-import type { RunAuthor } from "../core/diff/deployed";
+import type { RunAuthor } from "../core/state/inventory";
 
 /**
  * Runs git and returns its output. Returns undefined if git fails or is missing, or if the folder is not a repository.

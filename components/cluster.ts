@@ -2,7 +2,6 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Secrets } from "../core/config/spec";
 import type { Change } from "../core/diff/change";
 import { removesOldKeys } from "../core/diff/logins";
-import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/diff/rollout";
 import type { NodeFiles } from "../core/scripts/readNodeFiles";
 import type { Plan } from "../core/plan/plan";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
@@ -31,6 +30,8 @@ import { StorageServer } from "./storageServer";
 import { StoreServer } from "./storeServer";
 import { declareInRolloutOrder } from "./rolloutOrder";
 import { Witness } from "./witness";
+import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/state/rolloutRecord";
+import { CLUSTER_TYPE } from "../core/state/resources";
 
 export interface ClusterArgs {
   plan: Plan;
@@ -72,7 +73,7 @@ export class Cluster extends pulumi.ComponentResource {
     };
     const isolation = args.change.isolatesAppGroups && !args.inPart ? new GroupIsolation(name) : undefined;
     const options = isolation ? pulumi.mergeOptions(opts, { transformations: [isolation.addHooks] }) : opts;
-    super("ha-cluster:index:Cluster", name, inputs, options);
+    super(CLUSTER_TYPE, name, inputs, options);
     const scripts = NodeScripts.of(nodeFiles, plan);
     const parent = { parent: this };
     const secrets = DerivedSecrets.of(args.secrets, plan);

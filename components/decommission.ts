@@ -7,7 +7,7 @@ import { drainServer } from "./oneTimeCommands";
 import type { PlannedServer } from "../core/plan/plan";
 import { datacenterOf } from "../core/diff/checks/departures";
 import { getStoreNameOfServer } from "../core/tiers/store/stores";
-import type { DeployedServer } from "../core/diff/deployed";
+import type { DeployedServer } from "../core/state/deployed";
 import type { PlannedAndDeployedServer } from "../core/diff/matched";
 
 /**

@@ -6,9 +6,10 @@ import type { ClusterContext, PrerequisiteResources } from "./context";
 import { prepareServerForStop } from "./decommission";
 import { declareFloatingIpProbes } from "./floatingIpProbes";
 import { afterHostKeyInstalled } from "./login";
-import { prepareConfigPush, buildPushCommand } from "./push";
-import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand } from "./remote";
+import { prepareConfigPush } from "./push";
+import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand, withTimeout } from "./remote";
 import type { SshConnection } from "./machines/machine";
+import { formatPushCommand } from "../core/state/commandText";
 
 export interface LoadBalancerArgs {
   context: ClusterContext;
@@ -64,7 +65,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
             `${node.id}-relaxed-checks`,
             {
               ssh: machine.ssh,
-              script: buildPushCommand(node.role, "files"),
+              script: withTimeout(formatPushCommand(node.role, "files")),
               stdin: bundleFiles(context.content(withTransitionalBackends(node, transition)).files),
               attempts: SSH_CONNECT_ATTEMPTS.booting,
               label: transition.label,

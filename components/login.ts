@@ -1,18 +1,14 @@
 import * as pulumi from "@pulumi/pulumi";
 import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
-import { type SshAccessStep, parseSshUserAndKeyVersions } from "../core/diff/logins";
+import type { SshAccessStep } from "../core/diff/logins";
 import { listServers } from "../core/plan/plan";
 import type { ClusterContext } from "./context";
 import type { SshConnection, Machine } from "./machines/machine";
 import { replaceFirstHostKey } from "./machines/replaceFirstHostKey";
-import {
-  revokeSshClientKeys,
-  authorizeSshUser,
-  removeOtherHostKeys,
-  addHostKey,
-  prependHostKeyToScript,
-} from "./oneTimeCommands";
+import { prependHostKeyToScript, RUN_STDIN, buildHostKeyScriptCommand } from "./oneTimeCommands";
 import { jumpHostDatacenterOf } from "../core/plan/servers";
+import { parseSshUserAndKeyVersions } from "../core/state/login";
+import { declareOneTimeCommand, SSH_CONNECT_ATTEMPTS } from "./remote";
 
 /** Returns `dependencies`, but resolves only after the server has replaced its first-boot host key with the permanent one. */
 export function afterHostKeyInstalled(
@@ -84,21 +80,24 @@ export function updateSshAccess(
     };
     return afterHostKeyInstalled(id, machine, context, [...dependencies, ...steps]);
   };
+  const attempts = SSH_CONNECT_ATTEMPTS.booting;
   const user = change.logins[id];
   if (user) {
     const { publicKey } = secrets.clientKey();
     const { previousLogin, ...step } = user;
-    const args = { ssh: connectAs(previousLogin), user: ssh.user, publicKey, stdin: nodeFiles.login, ...step };
-    steps.push(authorizeSshUser(id, args, opts, whenReady(user)));
+    // The command does not depend on the Nova instance, because it must run before that is stopped or replaced.
+    const script = `${RUN_STDIN} ${ssh.user} '${publicKey}'`;
+    const args = { ssh: connectAs(previousLogin), script, stdin: nodeFiles.login, attempts, ...step };
+    steps.push(declareOneTimeCommand(`${id}-login`, args, opts, whenReady(user)));
   }
   const hostKey = change.hostKeys[id];
   if (hostKey) {
     const key = secrets.hostKey(id);
     const { previousLogin, ...step } = hostKey;
     const stdin = pulumi.secret(prependHostKeyToScript(key, nodeFiles.hostKey));
-    steps.push(
-      addHostKey(id, { ssh: connectAs(previousLogin), kind: key.kind, stdin, ...step }, opts, whenReady(hostKey)),
-    );
+    const script = buildHostKeyScriptCommand("beside", key.kind);
+    const args = { ssh: connectAs(previousLogin), script, stdin, attempts, ...step };
+    steps.push(declareOneTimeCommand(`${id}-host-key`, args, opts, whenReady(hostKey)));
   }
   return steps;
 }
@@ -119,17 +118,14 @@ export function removeOldSshKeys(
     const [clientKeyRemoval, hostKeyRemoval] = [change.clientKeyRemovals[id], change.hostKeyRemovals[id]];
     if (clientKeyRemoval) {
       const { versions, ...step } = clientKeyRemoval;
-      const publicKeys = versions.map((version) => secrets.clientKey(version).publicKey);
-      steps.push(
-        revokeSshClientKeys(id, { ssh: route, publicKeys, stdin: nodeFiles.revokeKey, ...step }, opts, dependencies),
-      );
+      const script = [RUN_STDIN, ...versions.map((version) => `'${secrets.clientKey(version).publicKey}'`)].join(" ");
+      const args = { ssh: route, script, stdin: nodeFiles.revokeKey, ...step };
+      steps.push(declareOneTimeCommand(`${id}-old-key`, args, opts, dependencies));
     }
     if (hostKeyRemoval) {
-      const { label, isDue } = hostKeyRemoval;
-      const { kind } = secrets.hostKey(id);
-      steps.push(
-        removeOtherHostKeys(id, { ssh: route, kind, stdin: nodeFiles.hostKey, label, isDue }, opts, dependencies),
-      );
+      const script = buildHostKeyScriptCommand("alone", secrets.hostKey(id).kind);
+      const args = { ssh: route, script, stdin: nodeFiles.hostKey, ...hostKeyRemoval };
+      steps.push(declareOneTimeCommand(`${id}-old-host-key`, args, opts, dependencies));
     }
     return steps;
   });

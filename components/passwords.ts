@@ -1,5 +1,4 @@
 import * as pulumi from "@pulumi/pulumi";
-import { makeLabelDifferFromLast } from "../core/diff/secretVersions";
 import { jumpHostLookup, findPasswordRotationTarget } from "../core/diff/sshRoutes";
 import { requireDatabaseCluster } from "../core/tiers/database/cluster";
 import type { SecretVersion } from "../core/plan/versions";
@@ -8,15 +7,15 @@ import type { ConnectToDeployedServer } from "./decommission";
 import type { LoadBalancer } from "./loadBalancer";
 import type { OpenStackMachines } from "./machines/openstack";
 import type { SshConnection } from "./machines/machine";
-import { setDatabaseUserPasswords } from "./oneTimeCommands";
 import { withTimeout, declareOneTimeCommand } from "./remote";
 import { renderAcceptedPasswords } from "../core/tiers/store/render/files";
 import { getStoreDefinition } from "../core/tiers/store/stores";
-import type { PasswordRotationStep } from "../core/diff/deployed";
+import type { PasswordRotationStep } from "../core/state/deployed";
 import type { PlannedAndDeployedServer } from "../core/diff/matched";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import type { PlannedServer } from "../core/plan/plan";
 import { isTlsLevelAtLeast } from "../core/tiers/database/tls";
+import { planOneTimeStep } from "../core/diff/oneTimeStep";
 
 /**
  * First step of a password rotation: makes the databases and stores accept both the old and the new password, before
@@ -98,11 +97,10 @@ function updatePerServerCredentials(
   const last = new Map<string, pulumi.Resource[]>();
   return change.kept.flatMap((server) => {
     const { planned, current } = server;
-    const previousLabel = step === "passwords" ? current.acceptPasswordsLabel : current.revokePasswordsLabel;
     const isDue = change.password!.isDue && (step === "password" || !change.unreachable.includes(planned.id));
-    const label = isDue ? makeLabelDifferFromLast(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
+    const run = planOneTimeStep(isDue ? `versions ${versions.join(" and ")}` : "", current.labels[step]);
     const credentials = renderPerServerCredentials(step, context, planned);
-    if (!credentials || label === undefined) return [];
+    if (!credentials || !run) return [];
     const [script, stdin] = [
       withTimeout(`${SERVER_SCRIPTS_DIR}/${credentials.script}`),
       pulumi.secret(credentials.text),
@@ -111,7 +109,7 @@ function updatePerServerCredentials(
     const commands = [
       declareOneTimeCommand(
         `${planned.id}-${step}`,
-        { ssh: connectionOf(server), script, stdin, label, isDue },
+        { ssh: connectionOf(server), script, stdin, ...run },
         opts,
         prerequisites,
       ),
@@ -150,5 +148,7 @@ function updateDatabasePasswords(
   const { labels, isDue } = change.password!;
   const passwords = versions.map((version) => secrets.databasePassword(user, version)).join("\n");
   const stdin = pulumi.secret(`passwords='${passwords}'\n${nodeFiles.passwords[engine]!}`);
-  return setDatabaseUserPasswords(step, { ssh, user, label: labels[step], isDue, stdin }, opts, dependencies);
+  // The script runs on one node, which replicates the change.
+  const script = `timeout -k 10 90 sh -s -- ${user}`;
+  return declareOneTimeCommand(step, { ssh, script, label: labels[step], isDue, stdin }, opts, dependencies);
 }

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { PROTECTION_TYPE } from "../core/state/resources";
 
 /**
  * Protects a cluster from `pulumi destroy`. Pulumi deletes dependents first and refuses to delete a protected resource.
@@ -14,7 +15,7 @@ export class Protection extends pulumi.ComponentResource {
     { protect, everything, rollout }: { protect: boolean; everything: pulumi.Resource[]; rollout: number },
     opts: pulumi.ComponentResourceOptions,
   ) {
-    super("ha-cluster:index:Protection", name, {}, { ...opts, protect, dependsOn: everything });
+    super(PROTECTION_TYPE, name, {}, { ...opts, protect, dependsOn: everything });
     this.registerOutputs({ rollout });
   }
 }

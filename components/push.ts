@@ -14,6 +14,14 @@ import {
   declareRemoteCommand,
 } from "./remote";
 import type { NodeScripts } from "./scripts";
+import type { PushStep } from "../core/state/deployed";
+import {
+  withTrigger,
+  withLogin,
+  SCRIPTS_UPLOAD_PATH,
+  formatInstallCommand,
+  formatPushCommand,
+} from "../core/state/commandText";
 
 /** The scripts, configuration files, secrets and application release to install on one server. */
 export interface ServerDeploymentArgs {
@@ -23,7 +31,7 @@ export interface ServerDeploymentArgs {
   files: ConfigFile[];
   secrets: ConfigFile[];
   /** The events, such as a resize, after which a server's files are pushed again even if they are unchanged. */
-  change: Pick<Change, "pushTriggers" | "preliminaryPushTriggers">;
+  change: Pick<Change, "pushTriggers">;
   /** Who last changed the configuration files, for the change history on the server. */
   configAuthor: string | undefined;
   /**
@@ -81,14 +89,13 @@ export function prepareConfigPush(
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): PreparedConfigPush {
   const sudo = sudoPrefix(args.machine.ssh);
-  const { pushTriggers, preliminaryPushTriggers } = args.change;
   const scripts = installScripts(name, args, opts, dependencies);
   const adoption = adoptExistingHost(name, args, { ...opts, dependsOn: [scripts] });
   const ready = adoption ? [scripts, adoption] : [scripts];
   const secrets = declareRemoteCommand(
     `${name}-secrets`,
     {
-      script: `${sudo}${buildPushCommand(args.role, "secrets")}${formatRerunComment(preliminaryPushTriggers.secrets[name])}`,
+      script: formatPushStep(name, "secrets", formatPushCommand(args.role, "secrets"), args),
       stdin: pulumi.secret(bundleFiles(args.secrets)),
       logging: "none",
     },
@@ -113,7 +120,7 @@ export function prepareConfigPush(
     declareRemoteCommand(
       `${name}-config`,
       {
-        script: `${sudo}${buildPushCommand(args.role, "files", args.configAuthor)}${formatRerunComment(pushTriggers[name])}`,
+        script: formatPushStep(name, "config", formatPushCommand(args.role, "files", args.configAuthor), args),
         stdin: args.scripts.abridgeBundle(bundleFiles(args.files)),
         attempts: SSH_CONNECT_ATTEMPTS.booting,
       },
@@ -123,9 +130,6 @@ export function prepareConfigPush(
   return { prerequisites, pushConfig };
 }
 
-/** Where the script installer is uploaded on a server, relative to the SSH user's home directory. */
-const SCRIPTS_UPLOAD_PATH = ".ha-cluster-scripts";
-
 /** Uploads and installs a server's scripts. The Pulumi state holds only the upload's hash and the script version. */
 function installScripts(
   name: string,
@@ -134,17 +138,14 @@ function installScripts(
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const { ssh } = args.machine;
-  // SSH connections are encrypted in the Pulumi state, so record the SSH user in a shell comment for
-  // core/diff/parseServer.ts. That comment must end the command, where older ha-cluster versions look for it.
-  const comment = `${formatRerunComment(args.change.preliminaryPushTriggers.scripts[name])} # as ${ssh.login ?? ssh.user}`;
-  const source = args.scripts.file(comment);
+  const login = ssh.login ?? ssh.user;
+  const source = args.scripts.file(withLogin(withTrigger("", args.change.pushTriggers.scripts[name]), login));
   const copied = copyToServer(`${name}-copy`, { source, to: SCRIPTS_UPLOAD_PATH }, args.machine, {
     ...opts,
     dependsOn: dependencies,
   });
-  const install = `${withTimeout(`sh ${SCRIPTS_UPLOAD_PATH}`)} ${args.role} ${args.scripts.version}${comment}`;
-  const script = `${sudoPrefix(ssh)}${install}`;
-  const run = { script, attempts: SSH_CONNECT_ATTEMPTS.booting };
+  const install = formatPushStep(name, "scripts", formatInstallCommand(args.role, args.scripts.version), args);
+  const run = { script: withLogin(install, login), attempts: SSH_CONNECT_ATTEMPTS.booting };
   return declareRemoteCommand(`${name}-scripts`, run, args.machine, { ...opts, dependsOn: [copied] });
 }
 
@@ -179,7 +180,7 @@ function adoptExistingHost(
   const { adoption, ssh } = args.machine;
   if (adoption === undefined) return undefined;
   const sudo = sudoPrefix(ssh);
-  const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${formatRerunComment(args.change.preliminaryPushTriggers.adoption[name])}`;
+  const script = formatPushStep(name, "adoption", "/opt/ha-cluster/adopt.sh", args);
   // leave.sh deletes itself last, so it may be missing when an interrupted `pulumi destroy` is repeated.
   const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${withTimeout("/opt/ha-cluster/leave.sh")}`;
   return declareRemoteCommand(
@@ -190,16 +191,6 @@ function adoptExistingHost(
   );
 }
 
-/**
- * Formats the reason for a rerun, such as a resize, as a shell comment. Appending the comment changes a command's text,
- * so Pulumi runs the command again. For example, a drained server must repeat its health check even if it was never
- * stopped.
- */
-function formatRerunComment(event: string | undefined): string {
-  return event === undefined ? "" : ` # after: ${event}`;
-}
-
-export function buildPushCommand(role: Role, what: "files" | "secrets", signature?: string): string {
-  const scriptArgs = [role, what, ...(signature === undefined ? [] : [signature])];
-  return withTimeout(`/opt/ha-cluster/push.sh ${scriptArgs.join(" ")}`);
+function formatPushStep(id: string, step: PushStep, script: string, { machine, change }: ServerDeploymentArgs): string {
+  return withTrigger(`${sudoPrefix(machine.ssh)}${withTimeout(script)}`, change.pushTriggers[step][id]);
 }

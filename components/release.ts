@@ -9,6 +9,7 @@ import {
   withTimeout,
   declareRemoteCommand,
 } from "./remote";
+import { formatReleaseCommand } from "../core/state/commandText";
 
 export interface ReleaseUploadArgs {
   release: Release;
@@ -71,13 +72,13 @@ export function uploadRelease(
 function buildUploadSteps({ path, archive }: Release, sudo: string): ReleaseUploadSteps | undefined {
   if (!archive) return undefined;
   const { kind, kib } = archive;
-  const name = path.replace(/^releases\//, "");
   const packed = pulumi.output(archive.packed());
-  const script = (file: string, args: pulumi.Output<string>): pulumi.Output<string> =>
-    pulumi.interpolate`${sudo}${withTimeout(`/opt/ha-cluster/${file}`)} ${name} ${args} ${RELEASE_UPLOAD_PATH}`;
+  const [check, unpack] = (["release-room.sh", "bring-release.sh"] as const).map(
+    (script) => `${sudo}${withTimeout(formatReleaseCommand(script, path))}`,
+  );
   return {
-    checkDiskSpace: script("release-room.sh", pulumi.interpolate`${packed.kib} ${kib}`),
+    checkDiskSpace: pulumi.interpolate`${check} ${packed.kib} ${kib} ${RELEASE_UPLOAD_PATH}`,
     source: packed.apply((packedFile) => new pulumi.asset.FileAsset(packedFile.path)),
-    unpack: script("bring-release.sh", pulumi.interpolate`${kind} ${packed.sha256} ${kib}`),
+    unpack: pulumi.interpolate`${unpack} ${kind} ${packed.sha256} ${kib} ${RELEASE_UPLOAD_PATH}`,
   };
 }

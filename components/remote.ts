@@ -1,6 +1,9 @@
 import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import type { SshConnection, Machine } from "./machines/machine";
+import { CLUSTER_STEPS, type OneTimeServerStep } from "../core/state/deployed";
+import { withLabel } from "../core/state/commandText";
+import type { OneTimeStep } from "../core/diff/oneTimeStep";
 
 /**
  * The time limit for a remote command, longer than any step of push.sh. Without a limit, a hung server would block
@@ -12,12 +15,8 @@ const REMOTE_COMMAND_TIMEOUT_SECONDS = 900;
 const ROLLBACK_TIMEOUT_SECONDS = 300;
 
 /** A remote command that runs once, and again only when the `label` text appended to it changes. */
-export interface OneTimeCommandArgs {
+export interface OneTimeCommandArgs extends OneTimeStep {
   ssh: SshConnection;
-  /** The reason for running the command, appended as a shell comment. A new text makes Pulumi rerun the command. */
-  label: string;
-  /** Whether the command is to run in this `pulumi up`. If not, Pulumi ignores changes to its inputs. */
-  isDue: boolean;
 }
 
 export interface RemoteScript {
@@ -100,7 +99,7 @@ export function runOnCreateOnly(
 }
 
 export function declareOneTimeCommand(
-  name: string,
+  name: `${string}-${OneTimeServerStep | "relaxed-checks"}` | (typeof CLUSTER_STEPS)[number],
   {
     ssh,
     script,
@@ -112,7 +111,7 @@ export function declareOneTimeCommand(
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  const run = `${sudoPrefix(ssh)}${script} # ${label}`;
+  const run = withLabel(`${sudoPrefix(ssh)}${script}`, label);
   return new command.remote.Command(
     name,
     {

@@ -5,8 +5,9 @@ import { HAPROXY_TIMERS } from "../core/plan/timers";
 import type { ClusterContext, PrerequisiteResources } from "./context";
 import type { ConnectToDeployedServer } from "./decommission";
 import type { SshConnection } from "./machines/machine";
-import { sleepOnServer, pushTransitionalFiles } from "./oneTimeCommands";
 import { renderTemporaryBundle } from "../core/diff/transitions";
+import { formatPushCommand } from "../core/state/commandText";
+import { declareOneTimeCommand, withTimeout } from "./remote";
 
 /**
  * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load
@@ -30,10 +31,11 @@ export function pushTransitionalConfigs(
       "external" in node
         ? { host: current.sshAddress ?? toPublicAddress(plan, node.external.ipv4) }
         : { host: node.internal, ...(jumpHost && { jump: connect(jumpHost, { host: jumpHost.sshAddress! }) }) };
-    const args = { role: node.role, ssh: connect(current, route), label: move.label, isDue: move.isDue };
+    const script = withTimeout(formatPushCommand(node.role, "files"));
+    const args = { script, ssh: connect(current, route), label: move.label, isDue: move.isDue };
     // The security groups must allow a new port before any server connects to it.
-    const done = pushTransitionalFiles(
-      node.id,
+    const done = declareOneTimeCommand(
+      `${node.id}-between`,
       { ...args, stdin: renderTemporaryBundle(plan, node, change, nodeFiles.samples) },
       opts,
       move.isDue ? [...previous, ...machines.shared] : [],
@@ -54,12 +56,8 @@ export function waitForOldConnections(
   dependencies: PrerequisiteResources,
 ): PrerequisiteResources {
   if (!change.pause || !ssh) return dependencies;
-  const { label, isDue } = change.pause;
-  const done = sleepOnServer(
-    "ports-pause",
-    { ssh, seconds: HAPROXY_TIMERS.httpKeepAlive + 5, label, isDue },
-    opts,
-    dependencies,
-  );
-  return isDue ? [done] : dependencies;
+  // Sleeping on a server is the only way to put a delay between two Pulumi resources.
+  const script = `sleep ${HAPROXY_TIMERS.httpKeepAlive + 5}`;
+  const done = declareOneTimeCommand("ports-pause", { ssh, script, ...change.pause }, opts, dependencies);
+  return change.pause.isDue ? [done] : dependencies;
 }

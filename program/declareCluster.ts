@@ -10,7 +10,7 @@ import {
   describeSecretChanges,
   fingerprintSecrets,
 } from "../core/diff/secretChanges";
-import { createRolloutRecord, compactRolloutRecord, type RolloutRecord } from "../core/diff/rollout";
+import { createRolloutRecord } from "../core/diff/rollout";
 import { describeRootSecretRotation } from "../core/diff/rootSecret";
 import { describeScriptUpgrade } from "../core/diff/scriptVersions";
 import { summarizeDiff } from "../core/diff/summarizeDiff";
@@ -28,6 +28,7 @@ import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import type { ChangeReadyToDeploy } from "./prepareCloud";
 import { failOnProblems } from "./report";
+import { compactRolloutRecord, type RolloutRecord } from "../core/state/rolloutRecord";
 
 /** The stack outputs. */
 export interface ClusterOutputs {

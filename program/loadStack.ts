@@ -2,7 +2,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import type { RestartGuard } from "../components/appServer";
 import { checkSshExposure, isNewCluster } from "../core/diff/checks/access";
-import type { Deployed } from "../core/diff/deployed";
+import type { Deployed } from "../core/state/deployed";
 import { addressesInUse } from "../core/diff/addressesInUse";
 import { interruptedRunMessage } from "../core/diff/checkDiff";
 import { assignDbMigrationServers } from "../core/diff/releases";

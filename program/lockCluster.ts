@@ -1,15 +1,14 @@
 import * as pulumi from "@pulumi/pulumi";
 import { ClusterLockedError, type LockServer, OperationLock } from "../clients/lock/operationLock";
-import type { RecordedSshConnection } from "../clients/pulumi/sshAccess";
 import { formatShortCommit } from "../core/diff/author";
-import { fileInBundle } from "../core/diff/files";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../core/diff/logins";
 import { listServers, requireExistingHost } from "../core/plan/plan";
 import { DerivedSecrets } from "../core/secrets/derive";
 import { DEPLOY_SETTINGS_FILE } from "../core/tiers/app/deployKeys";
 import type { ValidatedClusterChange } from "./checkChange";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
+import type { RecordedSshConnection } from "../core/state/inventory";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../core/state/login";
 
 /**
  * Takes the operation lock while the checks run, and holds it until the program exits, which is after the last step.
@@ -56,7 +55,7 @@ export function listLockServers(stack: LoadedStack, options: RunOptions): LockSe
 function listExistingHosts({ plan, secrets, deployed }: LoadedStack): LockServer[] {
   const privateKey = secrets.sshPrivateKey ?? "";
   return listServers(plan)
-    .filter(({ id }) => id in deployed.bundles)
+    .filter(({ id }) => id in deployed.configs)
     .map((node) => {
       const { login, jump } = requireExistingHost(node);
       const connection = { ...login, privateKey, ...(jump && { proxy: { ...jump, privateKey } }) };
@@ -90,7 +89,7 @@ export function listCloudServers(
       role,
       connection: { ...connectTo(id, address, user), proxy: jump.connection },
       plannedConnection: { ...connectTo(id, address), proxy: jump.plannedConnection },
-      isOptional: fileInBundle(deployed.bundles[id] ?? "", DEPLOY_SETTINGS_FILE) === "",
+      isOptional: !deployed.configs[id]?.has(DEPLOY_SETTINGS_FILE),
     };
   });
   return [...balancers, ...others];

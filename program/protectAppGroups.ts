@@ -19,7 +19,7 @@ const FORBID_RESTART_COMMAND = "sh -c 'mkdir -p /run/ha-cluster && cat >/run/ha-
  */
 export async function protectAppGroups(stack: LoadedStack, options: RunOptions): Promise<[LoadedStack, RunOptions]> {
   const { plan, deployed } = stack;
-  const apps = plan.appServers.filter(({ id }) => id in deployed.bundles);
+  const apps = plan.appServers.filter(({ id }) => id in deployed.configs);
   if (options.isReadOnly || apps.length < 2) return [stack, options];
   let servers: LockServer[];
   try {

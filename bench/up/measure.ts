@@ -1,12 +1,12 @@
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { StateResource } from "../../core/diff/deployed";
 import { StackFile } from "../../harness/stackFile";
 import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../../test/support/folder";
 import { type MinMedianMax, computeMinMedianMax } from "../report";
 import { scaleStackFile } from "../stack";
+import type { StateResource } from "../../core/state/resources";
 
 export interface PulumiUpBenchmarkResult {
   servers: number;

@@ -16,7 +16,6 @@ import { createPatchActions, queryServerUpdateStatus } from "../../operations/pa
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../operations/patch/order";
 import { type PatchOutcome, runPatchRollout } from "../../operations/patch/rollout";
 import { groupBy } from "../../core/plan/lint/report";
-import { getAppGroupName } from "../../core/tiers/app/runningRelease";
 import { formatPatchPlan, formatPatchPlanJson } from "../../operations/patch/formatPlan";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
@@ -25,6 +24,7 @@ import { addStackOptions, jsonOption, openSelectedStack, type StackSelection, ye
 import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withOperationLock } from "../withOperationLock";
+import { getAppGroupName } from "../../core/state/ServerFiles";
 
 interface PatchOptions extends StackSelection {
   only?: string[];

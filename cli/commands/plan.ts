@@ -3,7 +3,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { computeClusterChange } from "../../core/diff/change";
 import { isNewCluster, checkSshExposure } from "../../core/diff/checks/access";
-import { type Deployed } from "../../core/diff/deployed";
+import { type Deployed } from "../../core/state/deployed";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import { renderConfigTextByServer } from "../../core/diff/files";
 import { addressesInUse } from "../../core/diff/addressesInUse";
@@ -86,7 +86,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     warnings,
   } = validateAndPlan(raw, stack, new Date(), knownSlots, folder);
   if (!basePlan) return printProblems(problems, file);
-  const emptyState = { servers: [], releases: {}, uploadedReleases: {}, bundles: {} };
+  const emptyState = { servers: [], releases: {}, uploadedReleases: {}, configs: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
   const releaseInfo = await readReleases(spec, basePlan, folder, state);
   const plan = assignDbMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);

@@ -3,7 +3,6 @@ import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interrupt
 import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import {
-  getAppGroupName,
   type ReleaseOrigin,
   type ServerReleases,
   parseServerReleases,
@@ -19,6 +18,7 @@ import { printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../withDeployKey";
 import { withOperationLock } from "../withOperationLock";
+import { getAppGroupName } from "../../core/state/ServerFiles";
 
 interface ReleaseOptions extends DeployKeySelection {
   to?: string;

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { quoteForShell } from "../../core/base/shell";
 import { PACKAGE_ROOT } from "../project";
-import type { RecordedSshConnection } from "../pulumi/sshAccess";
 import { limitTime, type SshPool } from "../ssh/sshPool";
 import { type LockHolder, parseLockHolder } from "./lockHolder";
+import type { RecordedSshConnection } from "../../core/state/inventory";
 
 export const LOCK_SCRIPT = readFileSync(join(PACKAGE_ROOT, "core/scripts/on-demand/operation-lock.pl"), "utf8");
 

@@ -2,10 +2,10 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { toShellWord } from "../../core/diff/author";
 import { getOperatorName } from "../git";
-import type { RecordedSshConnection } from "../pulumi/sshAccess";
 import { keepProcessAlive, limitTime, SshPool, type SshServer } from "../ssh/sshPool";
 import { describeLockHolder, type LockHolder, parseLockHolder } from "./lockHolder";
 import { type LockSession, openLockSession } from "./lockSession";
+import type { RecordedSshConnection } from "../../core/state/inventory";
 
 const RETRY_MS = 2000;
 const MAX_WAIT_MS = 120_000;

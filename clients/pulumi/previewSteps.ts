@@ -1,19 +1,14 @@
 import { REFUSAL_WARNING_PREFIX } from "../../core/diff/checkOverwrite";
 import type { Stack } from "./stack";
+import type { StateResource } from "../../core/state/resources";
 
 /** One resource step from `pulumi preview --json` or `pulumi refresh --preview-only --json`. */
 export interface PreviewStep {
   op: string;
   urn: string;
   diffReasons?: string[];
-  oldState?: PreviewResourceState;
-  newState?: PreviewResourceState;
-}
-
-interface PreviewResourceState {
-  type: string;
-  inputs?: Record<string, unknown>;
-  outputs?: Record<string, unknown>;
+  oldState?: Pick<StateResource, "type" | "inputs" | "outputs">;
+  newState?: Pick<StateResource, "type" | "inputs" | "outputs">;
 }
 
 /** Lists how these resources differ between the cloud and the Pulumi state, using a read-only refresh preview. */

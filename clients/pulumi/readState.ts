@@ -1,10 +1,11 @@
 import { exec, type ExecOptions } from "../exec";
-import type { Deployed, PendingOperation, StateResource } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
+import type { ExportedDeployment } from "../../core/state/resources";
+import { parseDeployedState } from "../../core/state/parseState";
 
 /**
  * Reads the deployed cluster with `pulumi stack export`. The export works inside a running `up` or `preview`, and needs
- * no passphrase because secrets stay encrypted. Stack outputs are ignored, because after a failed `up` they describe
- * the planned cluster instead of the deployed one.
+ * no passphrase because secrets stay encrypted.
  *
  * @throws if the stack does not exist or pulumi is not on PATH
  */
@@ -16,10 +17,6 @@ export async function readState(stack: string, options: ExecOptions = {}): Promi
       : error;
   });
   if (code !== 0) throw new Error(stderr.trim().replace(/^error: /, ""));
-  const { deployment } = JSON.parse(stdout) as {
-    deployment: { resources?: StateResource[]; pending_operations?: PendingOperation[] };
-  };
-  // Loaded on demand, because it imports most of the planner, which quick commands such as `ssh` do not need.
-  const { parseDeployedState } = await import("../../core/diff/parseState");
-  return parseDeployedState(deployment.resources ?? [], deployment.pending_operations ?? []);
+  const { deployment } = JSON.parse(stdout) as { deployment: ExportedDeployment };
+  return parseDeployedState(deployment.resources ?? [], deployment.pending_operations);
 }

@@ -1,18 +1,9 @@
 import type { ClusterOutputs } from "../ssh/fleet";
 import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
+import type { RecordedSshConnection } from "../../core/state/inventory";
 
 /** The SSH commands, private key and host keys needed to log in to the servers. */
 export type SshAccess = Pick<ClusterOutputs, "ssh" | "sshPrivateKey" | "sshKnownHosts">;
-
-/** The SSH connection that a Command resource used to deploy to a server. */
-export interface RecordedSshConnection {
-  host: string;
-  port?: number;
-  user: string;
-  hostKey: string;
-  privateKey: string;
-  proxy?: RecordedSshConnection;
-}
 
 /**
  * Builds SSH access from the connections of the last deployment, regardless of the current stack outputs.

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
-import type { Deployed } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../../core/config/engineValues";
 import { findProjectFolder, PACKAGE_ROOT } from "../project";
 import { addPassphraseFile, explainPassphraseError } from "./passphrase";

@@ -7,8 +7,8 @@ import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
 import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
-import type { RecordedSshConnection } from "../pulumi/sshAccess";
 import { parseSshTimeout } from "./fleet";
+import type { RecordedSshConnection } from "../../core/state/inventory";
 
 export interface SshServer {
   name: string;

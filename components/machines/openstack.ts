@@ -2,7 +2,6 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { FloatingIps } from "../../core/config/spec";
 import type { Change } from "../../core/diff/change";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/diff/logins";
 import { changesLoadBalancerAddresses } from "../../core/diff/transitions";
 import {
   type InternalServer,
@@ -22,6 +21,7 @@ import { NovaServer, type PortArgs } from "../openstack/server";
 import type { BeforeServerStopHook, SshConnection, Machine, MachineSource } from "./machine";
 import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall";
 import type { PlannedAndDeployedServer } from "../../core/diff/matched";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login";
 
 /** Servers created in OpenStack, with the networks, security groups and keys that they need. */
 export class OpenStackMachines implements MachineSource {

@@ -1,6 +1,5 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { vipPortName } from "../../core/diff/deployed";
 import { networkContainsIp, parseIp } from "../../core/config/ip";
 import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses";
 import { listReservedVips } from "../../core/plan/addressPairs";
@@ -9,6 +8,7 @@ import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
 import { declareNetwork } from "./declareNetwork";
 import type { FrontNetwork } from "./frontNetwork";
 import { NEUTRON_TIMEOUTS } from "./timeouts";
+import { vipPortName } from "../../core/state/resources";
 
 export interface NetworksArgs {
   plan: CloudPlan;

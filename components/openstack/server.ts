@@ -1,6 +1,5 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { formatSshUserAndKeyVersions } from "../../core/diff/logins";
 import {
   BOOT_VOLUME_METADATA_KEYS,
   CUSTOMER_METADATA_KEY,
@@ -13,6 +12,7 @@ import type { Server } from "../../core/plan/servers";
 import { sshFingerprint, type KeyPair } from "../../core/secrets/openssh";
 import { firstBootNetworkCommand } from "./firstBootNetworkCommand";
 import { NEUTRON_TIMEOUTS } from "./timeouts";
+import { formatSshUserAndKeyVersions } from "../../core/state/login";
 
 interface NovaServerArgs {
   plan: CloudPlan;
@@ -118,7 +118,7 @@ export class NovaServer extends pulumi.ComponentResource {
         powerState: "active",
         userData: pulumi.secret(userData),
         // The metadata repeats the SSH settings of the user data, which is encrypted in the Pulumi state.
-        // core/diff/parseServer.ts reads them.
+        // core/state/parseServer.ts reads them.
         metadata: {
           sshUser: formatSshUserAndKeyVersions(args.plan),
           [CUSTOMER_METADATA_KEY]: clusterOwnerLabel(args.plan),

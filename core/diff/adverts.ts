@@ -1,5 +1,6 @@
 import type { VrrpAdvertOverride } from "../plan/transition";
 import type { SyncGroup } from "../plan/vrrp";
+import { type DeployedVrrpInstance, ServerFiles } from "../state/ServerFiles";
 
 /** The VRRP advertisement settings of one load balancer, by instance name. */
 export type VrrpSettingsByInstance = Record<string, VrrpAdvertSettings>;
@@ -22,47 +23,29 @@ export interface VrrpAdvertSettings extends VrrpAdvertOverride {
   members: string[];
 }
 
-/** Parses the VRRP advertisement settings from keepalived.conf in a load balancer's deployed configuration files. */
-export function parseVrrpAdvertSettings(bundle: string): VrrpSettingsByInstance {
-  return Object.fromEntries(
-    [...bundle.matchAll(/^vrrp_instance (\S+) \{\n([\s\S]*?)^\}/gm)].map(([, name, text]) => {
-      const setting = (key: string): string => new RegExp(`^ +${key} (\\S+)`, "m").exec(text!)?.[1] ?? "";
-      const addresses = /^ +virtual_ipaddress \{([^}]*)\}/m.exec(text!)?.[1] ?? "";
-      return [
-        name!,
-        {
-          routerId: Number(setting("virtual_router_id")),
-          addresses: [...addresses.matchAll(/^\s*([^\s/]+)\//gm)].map(([, address]) => address!),
-          transport: text!.includes(" unicast_peer {") ? ("unicast" as const) : ("multicast" as const),
-          members: sortVrrpMemberAddresses(setting("(?:uni|m)cast_src_ip"), parseUnicastPeers(text!)),
-          protocol: describeVrrpProtocol(
-            Number(setting("version")),
-            Number(setting("advert_int")),
-            / include /.test(text!),
-          ),
-          password: / include /.test(text!),
-          requiresHopLimit: setting("unicast_ttl") !== "" && setting("unicast_src_ip").includes(":"),
-        },
-      ];
-    }),
-  );
+export function getDeployedVrrpSettings({ vrrpInstances }: ServerFiles): VrrpSettingsByInstance {
+  return Object.fromEntries(vrrpInstances.map((each) => [each.name, toAdvertSettings(each)]));
 }
 
 export function getPlannedVrrpSettings({ instances, release }: SyncGroup): VrrpSettingsByInstance {
   return Object.fromEntries(
-    instances.map((each) => [
-      each.name,
-      {
-        routerId: each.routerId,
-        addresses: [each.virtualAddress, ...each.additionalAddresses].map(({ address }) => address),
-        transport: each.transport,
-        members: sortVrrpMemberAddresses(each.sourceIp, each.peers),
-        protocol: describeVrrpProtocol(each.version, each.advertInterval, each.authentication),
-        password: each.authentication,
-        requiresHopLimit: release.supportsUnicastTtl && each.transport === "unicast" && each.sourceIp.includes(":"),
-      },
-    ]),
+    instances.map((each) => {
+      const addresses = [each.virtualAddress, ...each.additionalAddresses].map(({ address }) => address);
+      const hasUnicastTtl = release.supportsUnicastTtl && each.transport === "unicast";
+      return [each.name, toAdvertSettings({ ...each, addresses, hasUnicastTtl })];
+    }),
   );
+}
+
+function toAdvertSettings(instance: DeployedVrrpInstance): VrrpAdvertSettings {
+  const { version, advertInterval, authentication: password, sourceIp } = instance;
+  return {
+    ...pickOverridableVrrpSettings(instance),
+    members: [sourceIp, ...instance.peers].sort(),
+    protocol: version === 2 ? `2, every ${advertInterval} s${password ? ", with a password" : ""}` : String(version),
+    password,
+    requiresHopLimit: instance.hasUnicastTtl && sourceIp.includes(":"),
+  };
 }
 
 /** Selects the VRRP settings that may temporarily differ from the plan during a two-step rollout. */
@@ -72,20 +55,6 @@ export function pickOverridableVrrpSettings({
   transport,
 }: VrrpAdvertOverride): VrrpAdvertOverride {
   return { routerId, addresses, transport };
-}
-
-function sortVrrpMemberAddresses(source: string, peers: readonly string[]): string[] {
-  return [source, ...peers].sort();
-}
-
-/** The unicast peer addresses. Each is the first word of its line, and is followed by per-peer options. */
-function parseUnicastPeers(instance: string): string[] {
-  const [, peers = ""] = /^ +unicast_peer \{([^}]*)\}/m.exec(instance) ?? [];
-  return [...peers.matchAll(/^\s*(\S+)/gm)].map(([, peer]) => peer!);
-}
-
-function describeVrrpProtocol(version: number, interval: number, password: boolean): string {
-  return version === 2 ? `2, every ${interval} s${password ? ", with a password" : ""}` : String(version);
 }
 
 /**

@@ -1,5 +1,7 @@
 import { stripControlCharacters } from "../base/stripControlCharacters";
-import type { RunAuthor, Deployed } from "./deployed";
+import type { Deployed } from "../state/deployed";
+import type { RunAuthor } from "../state/inventory";
+import { mapValues } from "../base/records";
 
 export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): string {
   const parts = [
@@ -17,14 +19,11 @@ export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): str
  */
 export function assignConfigAuthors(
   texts: Readonly<Record<string, string>>,
-  { bundles, configAuthors: bundleAuthors }: Pick<Deployed, "bundles" | "configAuthors">,
+  { configs, steps }: Pick<Deployed, "configs" | "steps">,
   by: RunAuthor,
 ): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(texts).flatMap(([id, text]): [string, string][] => {
-      const signature = bundles[id] === text ? bundleAuthors[id] : formatAuthorAndCommit(by);
-      return signature === undefined ? [] : [[id, signature]];
-    }),
+  return mapValues(texts, (text, id) =>
+    configs[id]?.bundle === text ? steps.config[id]?.author : formatAuthorAndCommit(by),
   );
 }
 

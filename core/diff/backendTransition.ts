@@ -1,18 +1,14 @@
 import type { Backend } from "../plan/haproxy";
 import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
 import { BALANCE_WITH_QUEUE } from "../plan/planHaproxy";
-import {
-  parseDefaultCheckHosts,
-  HEALTH_CHECKS_FILE,
-  HEALTH_SETTINGS_FILE,
-  formatHealthCheckLine,
-} from "../tiers/app/render/healthChecks";
+import { HEALTH_CHECKS_FILE, HEALTH_SETTINGS_FILE, formatHealthCheckLine } from "../tiers/app/render/healthChecks";
 import { TARGET_RELEASE_FILE } from "../tiers/app/release";
 import { hasAsyncWebSockets, hasKnownKeepAlive } from "../tiers/app/entryPoint";
 import { PROXY_CONFIG_PATHS } from "../tiers/app/proxy/proxyFiles";
-import type { Deployed } from "./deployed";
-import { fileInBundle } from "./files";
+import type { Deployed } from "../state/deployed";
 import type { HttpCheck } from "../plan/health";
+import { type DeployedBackend, ServerConfig } from "../state/ServerFiles";
+import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs";
 
 /**
  * HAProxy settings that fit both the old and the new application, for a run that changes its health check or entry point,
@@ -36,10 +32,10 @@ export interface BackendTransition {
 }
 
 export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTransition | undefined {
-  const { bundles, rollout, relaxedChecks: previouslyTransitioned = [] } = deployed;
-  // After an interrupted run, a server may also have the files which that run was pushing.
-  const possibleBundles = (id: string): string[] =>
-    bundles[id] === undefined ? [] : [bundles[id], ...(rollout.isComplete ? [] : (rollout.possibleBundles[id] ?? []))];
+  const previouslyTransitioned = Object.keys(deployed.steps["relaxed-checks"]);
+  // A temporary configuration keeps the deployed release and its settings.
+  const possibleConfigs = (id: string): ServerConfig[] =>
+    id in deployed.configs ? listPossiblyDeployedConfigs({ id }, { ...deployed, temporaryConfigs: {} }) : [];
   const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
     ({ check, servers }) =>
       check.kind === "http" &&
@@ -47,24 +43,23 @@ export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTr
         ({ id, internal, release }) =>
           release !== undefined &&
           servers.some(({ address }) => address === internal) &&
-          possibleBundles(id).some(
-            (text) =>
-              !readBundledFileLines(text, TARGET_RELEASE_FILE).includes(release) &&
-              mayDeployedAppFailHealthCheck(check, text),
+          possibleConfigs(id).some(
+            (config) =>
+              !config.readList(TARGET_RELEASE_FILE).includes(release) && mayDeployedAppFailHealthCheck(check, config),
           ),
       ),
   ).map(({ name }) => name);
-  const balancerBundles = plan.loadBalancers.flatMap(({ id }) => possibleBundles(id));
+  const deployedBackends = plan.loadBalancers.flatMap(({ id }) => possibleConfigs(id)).flatMap((each) => each.backends);
   const transition = {
     backends,
     connectionLimits: Object.fromEntries(
-      plan.appServers.flatMap((node) => planConnectionLimit(plan, node, possibleBundles(node.id), balancerBundles)),
+      plan.appServers.flatMap((node) => planConnectionLimit(plan, node, possibleConfigs(node.id), deployedBackends)),
     ),
     withoutReuse: plan.appServers
-      .filter((node) => possibleBundles(node.id).some((text) => changesKeepAliveSupport(node, text)))
+      .filter((node) => possibleConfigs(node.id).some((config) => changesKeepAliveSupport(node, config)))
       .map(({ internal }) => internal),
     previouslyTransitioned,
-    label: `rollout ${rollout.number + 1}`,
+    label: `rollout ${deployed.rollout.number + 1}`,
   };
   return isBackendTransitionDue(transition) || previouslyTransitioned.length > 0 ? transition : undefined;
 }
@@ -76,35 +71,31 @@ export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTr
 function planConnectionLimit(
   plan: Plan,
   node: PlannedAppServer,
-  bundles: readonly string[],
-  balancerBundles: readonly string[],
+  configs: readonly ServerConfig[],
+  deployedBackends: readonly DeployedBackend[],
 ): [key: string, limit: number][] {
-  if (hasAsyncWebSockets(node) || bundles.every((text) => text.includes(PROXY_CONFIG_PATHS.haproxy))) return [];
-  const serverLine = new RegExp(`^backend (\\S+)\\n(?: .*\\n)*? +server \\S+ ${node.internal}:.* maxconn (\\d+)`, "gm");
+  if (hasAsyncWebSockets(node) || configs.every((config) => config.has(PROXY_CONFIG_PATHS.haproxy))) return [];
   const queued = plan.loadBalancers[0]!.haproxy.backends.filter(({ serverQueue }) => serverQueue === "used");
-  return balancerBundles
-    .flatMap((text) => [...text.matchAll(serverLine)])
-    .filter(([, backend]) => queued.some(({ name }) => name === backend))
-    .map(([, backend, limit]) => [`${backend!}/${node.internal}`, Number(limit)]);
+  return deployedBackends.flatMap(({ name, servers }): [string, number][] => {
+    const limit = servers.find(({ address }) => address === node.internal)?.maxConnections;
+    return limit && queued.some((each) => each.name === name) ? [[`${name}/${node.internal}`, limit]] : [];
+  });
 }
 
-function changesKeepAliveSupport(node: PlannedAppServer, bundle: string): boolean {
-  const [, key, value] = /^(\w+)=(.*)/m.exec(fileInBundle(bundle, "/etc/ha-cluster/entry-point")) ?? [];
-  return hasKnownKeepAlive(node) !== hasKnownKeepAlive({ runtime: node.runtime, ...(key && { [key]: value }) });
+function changesKeepAliveSupport(node: PlannedAppServer, config: ServerConfig): boolean {
+  const entryPoint = config.readSettings("/etc/ha-cluster/entry-point");
+  return hasKnownKeepAlive(node) !== hasKnownKeepAlive({ runtime: node.runtime, ...entryPoint });
 }
 
 /**
  * Whether the deployed application release may fail this health check, because it was only tested with other checks.
  */
-function mayDeployedAppFailHealthCheck(check: HttpCheck, bundle: string): boolean {
-  if (fileInBundle(bundle, HEALTH_CHECKS_FILE) === "") return false;
-  if (!readBundledFileLines(bundle, HEALTH_CHECKS_FILE).includes(formatHealthCheckLine(check))) return true;
-  const wasDefault = parseDefaultCheckHosts(fileInBundle(bundle, HEALTH_SETTINGS_FILE)).includes(check.host);
+function mayDeployedAppFailHealthCheck(check: HttpCheck, config: ServerConfig): boolean {
+  if (!config.has(HEALTH_CHECKS_FILE)) return false;
+  if (!config.readList(HEALTH_CHECKS_FILE).includes(formatHealthCheckLine(check))) return true;
+  const wasDefault =
+    config.readSettings(HEALTH_SETTINGS_FILE)["DEFAULT_CHECK_HOSTS"]?.split(" ").includes(check.host) === true;
   return wasDefault && check.path === "/healthz" && check.accepts === undefined;
-}
-
-function readBundledFileLines(bundle: string, path: string): string[] {
-  return fileInBundle(bundle, path).split("\n");
 }
 
 export function isBackendTransitionDue(transition: BackendTransition | undefined): boolean {

@@ -2,34 +2,26 @@ import { describeRootDisk } from "../base/bootVolume";
 import { type Plan, type PlannedServer, listServers } from "../plan/plan";
 import {
   type Deployed,
-  type DeployedServer,
   type ServerResource,
-  STEPS_BEFORE_CONFIG_PUSH,
-  type StepBeforeConfigPush,
   type ActiveSecretVersions,
-} from "./deployed";
+  PUSH_STEPS,
+  type PushStep,
+} from "../state/deployed";
 import { describeLostAccess } from "./describeLostAccess";
-import { computePushTrigger } from "./pushTriggers";
 import { type BackendTransition, planBackendTransition } from "./backendTransition";
-import {
-  type SshAccessChanges,
-  planSshAccess,
-  formatSshUserAndKeyVersions,
-  parseSshUserAndKeyVersions,
-} from "./logins";
-import {
-  type TemporaryServerConfig,
-  planTemporaryConfigs,
-  type ConnectionDrainPause,
-  planConnectionDrainPause,
-} from "./transitions";
+import { type SshAccessChanges, planSshAccess } from "./logins";
+import { type TemporaryServerConfig, planTemporaryConfigs, planConnectionDrainPause } from "./transitions";
 import { findServersWithRelease, hasIndependentReleases } from "./releases";
 import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves";
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
-import { isDecommissioned, mayBeBlockedByPeerFirewall, REMOVAL_REASON } from "./departures";
+import { mayBeBlockedByPeerFirewall } from "./departures";
 import { findOutdatedPrefixLengths } from "./sshRoutes";
 import { listIrreplaceableResources } from "./irreplaceable";
 import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
+import { computePushTrigger, REMOVAL_REASON } from "../state/pushTriggers";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../state/login";
+import { mapValues } from "../base/records";
+import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
 
 /** A server that will be resized or recreated. */
 export interface ServerResizeOrReplacement extends PlannedAndDeployedServer {
@@ -157,18 +149,14 @@ export interface Change
   decommissionReasons: Record<string, string>;
   /**
    * The events that make Pulumi repeat each server's configuration push and health check, by server ID: a
-   * decommissioning, a two-step rollout or an interrupted run. Entries for servers being removed are unused.
+   * decommissioning, a two-step rollout or an interrupted run. Only the latter also repeats the other steps of a push.
+   * Entries for servers being removed are unused.
    */
-  pushTriggers: Record<string, string>;
-  /**
-   * Texts that change after an interrupted `pulumi up`, so that Pulumi repeats the steps before each configuration
-   * push, such as the script upload. Keyed by step and server ID; includes partly configured servers.
-   */
-  preliminaryPushTriggers: Record<StepBeforeConfigPush, Record<string, string>>;
+  pushTriggers: Record<PushStep, Record<string, string>>;
   /** Each server's temporary configuration in the current or most recent two-step rollout, by server ID. */
   transitions: Record<string, TemporaryServerConfig>;
   /** The wait for old connections to close, after the load balancers are updated and before the applications are. */
-  pause?: ConnectionDrainPause;
+  pause?: OneTimeStep;
   backendTransition?: BackendTransition;
   versions: ActiveSecretVersions;
   /** The rotation of the database password. Absent if the password was never rotated. */
@@ -225,27 +213,18 @@ export function computeClusterChange(
   const isBeingRepaired = ({ current }: PlannedAndDeployedServer): boolean => mayRepair.includes(current.hostname);
   const [replaced, resized, postponed] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
   const zoneMoves = planZoneMoves(kept, replaced, cloud.zones, cloud.zoneCapacity ?? {});
-  const forgotten = leaving.filter(
-    (each) => isDecommissioned(each, deployed) && mayBeBlockedByPeerFirewall(each, kept, deployed),
+  const forgotten = leaving.filter((each) => each.isDecommissioned && mayBeBlockedByPeerFirewall(each, kept, deployed));
+  const stopReasons = new Map([
+    ...[...resized, ...replaced].map(({ current, reasons }) => [current.id, reasons.join(", ")] as const),
+    ...leaving.filter((each) => !forgotten.includes(each)).map(({ id }) => [id, REMOVAL_REASON] as const),
+  ]);
+  const serversById = Object.fromEntries(
+    [...kept.map(({ current }) => current), ...leaving].map((each) => [each.id, each]),
   );
-  const decommissionReasons: Record<string, string> = {
-    ...Object.fromEntries(
-      kept.flatMap(({ current: { id, decommissionReason } }) =>
-        decommissionReason === undefined ? [] : [[id, decommissionReason]],
-      ),
-    ),
-    ...Object.fromEntries(
-      resized.map(({ planned, current, reasons }) => [
-        planned.id,
-        distinctDecommissionReason(reasons.join(", "), current),
-      ]),
-    ),
-    ...Object.fromEntries(
-      replaced.map(({ current, reasons }) => [current.id, distinctDecommissionReason(reasons.join(", "), current)]),
-    ),
-    ...Object.fromEntries(leaving.map((current) => [current.id, distinctDecommissionReason(REMOVAL_REASON, current)])),
-    ...Object.fromEntries(forgotten.map(({ id, decommissionReason }) => [id, decommissionReason!])),
-  };
+  const decommissionReasons = mapValues(
+    serversById,
+    ({ id, labels }) => planOneTimeStep(stopReasons.get(id), labels.farewell)?.label,
+  );
   const transitions = planTemporaryConfigs(plan, kept, deployed);
   const pause = planConnectionDrainPause(transitions, kept, deployed);
   const backendTransition = planBackendTransition(plan, deployed);
@@ -267,22 +246,19 @@ export function computeClusterChange(
   const password = kept.some(({ planned }) => planned.role === "database")
     ? planPasswordRotation(versions, deployed)
     : undefined;
-  const computeTriggers = (
-    previous: Deployed["pushTriggers"],
-    eventsFor: (id: string) => [words: string[], due: boolean],
-  ): Record<string, string> =>
-    Object.fromEntries(
-      Object.entries(previous).flatMap(([id, last]) => {
-        const { number, isComplete, settled = [] } = deployed.rollout;
-        const rollout = { number, isComplete: isComplete || settled.includes(id) };
-        const after = computePushTrigger(last, ...eventsFor(id), rollout);
-        return after === undefined ? [] : [[id, after]];
-      }),
-    );
+  const { number, isComplete, settled = [] } = deployed.rollout;
+  const computeTriggers = (step: PushStep): Record<string, string> =>
+    mapValues(deployed.steps[step], ({ trigger }, id) => {
+      const rollout = { number, isComplete: isComplete || settled.includes(id) };
+      if (step !== "config") return computePushTrigger(trigger, [], false, rollout);
+      const events = [decommissionReasons[id], transitions[id]?.label].filter((each) => each !== undefined);
+      const isDue = stopReasons.has(id) || transitions[id]?.isDue === true;
+      return computePushTrigger(trigger, events, isDue, rollout);
+    });
   return {
     isFirstDeployment: deployed.servers.length === 0,
     lostAccess: describeLostAccess(plan, deployed),
-    configuredServers: Object.keys(deployed.bundles),
+    configuredServers: Object.keys(deployed.configs),
     isBootstrapped: deployed.isBootstrapped,
     bootstrappedGroups: deployed.bootstrappedGroups,
     ...servers,
@@ -309,7 +285,7 @@ export function computeClusterChange(
     images: cloud.images,
     enablesPortSecurity: cloud.enablesPortSecurity,
     outdatedPrefixLength: findOutdatedPrefixLengths(plan, kept, deployed),
-    rejoining: kept.filter(({ current }) => isDecommissioned(current, deployed)).map(({ planned }) => planned.id),
+    rejoining: kept.filter(({ current }) => current.isDecommissioned).map(({ planned }) => planned.id),
     unhealthy: [...kept.map(({ current }) => current), ...plan.appServers.filter(({ host }) => host)]
       .filter(({ hostname }) => unhealthy.includes(hostname))
       .map(({ id }) => id),
@@ -318,20 +294,7 @@ export function computeClusterChange(
       .filter((pair) => mayReplace.includes(pair.planned.id) && describeReasonsToRecreate(pair, cloud).length === 0)
       .map(({ planned }) => planned.id),
     decommissionReasons,
-    pushTriggers: computeTriggers(deployed.pushTriggers, (id) => {
-      const [decommissionReason, move] = [decommissionReasons[id], transitions[id]];
-      const before = kept.find(({ planned }) => planned.id === id)?.current.decommissionReason;
-      return [
-        [decommissionReason, move?.label].filter((each) => each !== undefined),
-        decommissionReason !== before || move?.isDue === true,
-      ];
-    }),
-    preliminaryPushTriggers: Object.fromEntries(
-      STEPS_BEFORE_CONFIG_PUSH.map((what) => [
-        what,
-        computeTriggers(deployed.preliminaryPushTriggers[what], () => [[], false]),
-      ]),
-    ) as Change["preliminaryPushTriggers"],
+    pushTriggers: Object.fromEntries(PUSH_STEPS.map((step) => [step, computeTriggers(step)])) as Change["pushTriggers"],
     transitions,
     ...(pause && { pause }),
     ...(backendTransition && { backendTransition }),
@@ -385,14 +348,6 @@ export function describeReasonsToRecreate(
 /** Formats an image's name with its short ID, because cloud providers reuse the name for newer builds. */
 function formatImage(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name} (${id.slice(0, 8)})`;
-}
-
-/**
- * Appends ", again" if the server was last taken out of service for the same reason, because Pulumi only reruns a
- * command whose text has changed.
- */
-function distinctDecommissionReason(why: string, { decommissionReason }: DeployedServer): string {
-  return decommissionReason === why ? `${why}, again` : why;
 }
 
 /** The servers that this program creates and deletes, in rollout order. Empty for a stack of existing hosts. */

@@ -38,7 +38,7 @@ import {
   checkVrrpChangeOnHosts,
 } from "./checks/transitions";
 import { checkZoneCapacity, checkZoneChanges } from "./checks/zones";
-import type { Deployed } from "./deployed";
+import type { Deployed } from "../state/deployed";
 import { checkRootSecret } from "./rootSecret";
 import { checkStorageChange } from "./checks/storage";
 

@@ -1,7 +1,8 @@
 import { RUN_ENV_VARIABLES } from "../base/switches";
 import type { Problem } from "../config/problems";
 import { parseRunNote, formatAuthor } from "./author";
-import type { RunAuthor, LastRollout } from "./deployed";
+import type { LastRollout } from "../state/deployed";
+import type { RunAuthor } from "../state/inventory";
 
 /** Whether this checkout's Git history lacks the commit or the stack file that the last `pulumi up` deployed. */
 export interface MissingGitHistory {

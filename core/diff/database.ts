@@ -1,13 +1,14 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Bind } from "../plan/haproxy";
 import type { Plan } from "../plan/plan";
 import { requireDatabaseCluster } from "../tiers/database/cluster";
-import { fileInBundle } from "./files";
+import { ServerConfig } from "../state/ServerFiles";
 
 export const formatEndpoint = ({ address, port }: Bind): string => `${address}:${port}`;
 
 /** Lists the distinct database endpoints in these servers' configuration files, except for the planned endpoint. */
-export function findOldDatabaseEndpoints(bundles: readonly string[], { database }: Plan): Bind[] {
-  return parseDatabaseEndpoints(bundles, "DATABASE_PORT").filter(
+export function findOldDatabaseEndpoints(configs: readonly ServerConfig[], { database }: Plan): Bind[] {
+  return listEndpoints(configs, "database").filter(
     (each) => !database || formatEndpoint(each) !== formatEndpoint(database),
   );
 }
@@ -21,35 +22,22 @@ export function plannedReadEndpoint({ database }: Plan): Bind | undefined {
  * The distinct read-only database endpoints in these configuration files, except for those on which the load balancers
  * will listen anyway.
  *
- * @param bundles the configuration files of servers of any role, as one text per server
+ * @param configs the configurations of servers of any role
  * @returns undefined if every application already uses the planned read-only endpoint
  */
-export function findOldReadEndpoints(bundles: readonly string[], plan: Plan): Bind[] | undefined {
+export function findOldReadEndpoints(configs: readonly ServerConfig[], plan: Plan): Bind[] | undefined {
   const planned = plannedReadEndpoint(plan);
-  const appBundles = bundles.filter((text) => parseDatabaseEndpoints([text], "DATABASE_PORT").length > 0);
-  const format = (endpoints: Bind[]): string => endpoints.map(formatEndpoint).join();
-  if (
-    appBundles.every(
-      (text) => format(parseDatabaseEndpoints([text], "DATABASE_READ_PORT")) === format(planned ? [planned] : []),
-    )
-  )
-    return undefined;
+  const apps = configs.filter(({ appEndpoints }) => appEndpoints.database);
+  if (apps.every(({ appEndpoints }) => isDeepStrictEqual(appEndpoints.databaseReader, planned))) return undefined;
   const served = [
     requireDatabaseCluster(plan),
     ...(planned ? [planned] : []),
-    ...findOldDatabaseEndpoints(appBundles, plan),
+    ...findOldDatabaseEndpoints(apps, plan),
   ].map(formatEndpoint);
-  return parseDatabaseEndpoints(appBundles, "DATABASE_READ_PORT").filter(
-    (each) => !served.includes(formatEndpoint(each)),
-  );
+  return listEndpoints(apps, "databaseReader").filter((each) => !served.includes(formatEndpoint(each)));
 }
 
-function parseDatabaseEndpoints(bundles: readonly string[], variable: string): Bind[] {
-  const found = bundles.flatMap((text) => {
-    const environment = fileInBundle(text, "/etc/ha-cluster/app.env");
-    const [, address] = /^DATABASE_HOST=(.+)$/m.exec(environment) ?? [];
-    const [, port] = new RegExp(`^${variable}=(\\d+)$`, "m").exec(environment) ?? [];
-    return address !== undefined && port !== undefined ? [{ address, port: Number(port) }] : [];
-  });
+function listEndpoints(configs: readonly ServerConfig[], kind: "database" | "databaseReader"): Bind[] {
+  const found = configs.flatMap(({ appEndpoints }) => appEndpoints[kind] ?? []);
   return [...new Map(found.map((each) => [formatEndpoint(each), each])).values()];
 }

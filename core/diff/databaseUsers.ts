@@ -1,7 +1,6 @@
 import type { Plan } from "../plan/plan";
 import { parseDatabaseAccess, type DatabaseUser, DATABASE_USERS_FILE } from "../tiers/database/users/users";
-import type { Deployed } from "./deployed";
-import { fileInBundle } from "./files";
+import type { Deployed } from "../state/deployed";
 
 /**
  * Summary lines for added and removed databases and users, and for changed privileges. Printed until every node is
@@ -9,12 +8,12 @@ import { fileInBundle } from "./files";
  */
 export function describeUserChanges(
   { database }: Pick<Plan, "database">,
-  { bundles }: Pick<Deployed, "bundles">,
+  { configs }: Pick<Deployed, "configs">,
 ): string[] {
-  const planned = database?.access ?? parseDatabaseAccess("");
+  const planned = database?.access ?? parseDatabaseAccess({});
   const all = (database?.nodes ?? []).flatMap(({ id }) => {
-    if (!bundles[id]) return [];
-    const before = parseDatabaseAccess(fileInBundle(bundles[id], DATABASE_USERS_FILE));
+    if (!configs[id]) return [];
+    const before = parseDatabaseAccess(configs[id].readSettings(DATABASE_USERS_FILE));
     const users = [...before.users, ...planned.users].flatMap(({ name }) => {
       const [oldPrivileges, newPrivileges] = [before, planned].map(({ users: each }) =>
         describePrivileges(each.find((user) => user.name === name)),

@@ -2,7 +2,7 @@ import { parseIp, parseNetwork } from "../config/ip";
 import { UNKNOWN_DEPLOYMENT, NOTHING_DEPLOYED, type DeployedLayout } from "../config/slots";
 import { SERVERS_PER_ADDRESS_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec";
 import { type ServerPosition, serverPositionOfAddress } from "../plan/addresses";
-import type { Deployed, DeployedServer } from "./deployed";
+import type { Deployed, DeployedServer } from "../state/deployed";
 
 /**
  * Derives the slots (positions in the internal address range) of datacenters and application groups from the deployed
@@ -12,14 +12,14 @@ export function deployedLayout({
   servers,
   internalCidr,
   customer,
-  bundles,
+  configs,
   rollout,
   routed,
   macAddresses,
   maxAllowedAddressPairs: pairs,
 }: Deployed): DeployedLayout {
   const network = internalCidr === undefined ? undefined : parseNetwork(internalCidr);
-  const built = Object.keys(bundles).length > 0;
+  const built = Object.keys(configs).length > 0;
   // Earlier ha-cluster versions did not record the certificates.
   const { certificates } = built ? rollout : NOTHING_DEPLOYED;
   const known = {

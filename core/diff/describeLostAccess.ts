@@ -11,8 +11,8 @@ import {
   type ServedService,
   type ServedSite,
 } from "../plan/servedSite";
-import type { Deployed } from "./deployed";
-import { readServedSites } from "./readServedSites";
+import type { Deployed } from "../state/deployed";
+import { readServedSites } from "../state/legacy/readServedSites";
 
 /** A request that stands for all those that the old and the new routes treat alike. */
 interface SampleRequest extends Pick<ServedRoute, "scheme" | "port"> {
@@ -31,7 +31,7 @@ const MAX_LISTED = 6;
  * Describes who loses access to what, by sending sample requests through what is served now and what the plan serves.
  * Empty if the plan only adds.
  */
-export function describeLostAccess(plan: Plan, deployed: Pick<Deployed, "bundles" | "rollout">): string[] {
+export function describeLostAccess(plan: Plan, deployed: Pick<Deployed, "configs" | "rollout">): string[] {
   const after = planServedSite(plan);
   // Releases that recorded no names did record digests, which show the certificates that stay the same.
   const unchanged = plan.certificates

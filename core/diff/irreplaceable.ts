@@ -1,30 +1,5 @@
 import type { Server } from "../plan/servers";
-import { resourceName } from "./commands";
-import type { Deployed, ServerResource, StateResource } from "./deployed";
-import { readStringProperty } from "./parseServer";
-
-const KIND_BY_TYPE: Partial<Record<string, ServerResource["kind"]>> = {
-  "openstack:compute/instance:Instance": "server",
-  "openstack:networking/port:Port": "port",
-  "openstack:blockstorage/volume:Volume": "volume",
-};
-
-/** Lists the Nova instances, Neutron ports and data volumes of the cluster's servers. */
-export function parseServerResources(resources: readonly StateResource[]): ServerResource[] {
-  return resources.flatMap((resource) => {
-    const { urn, type, id, taint } = resource;
-    const kind = KIND_BY_TYPE[type];
-    const parentType = kind === "volume" ? "ha-cluster:index:StorageServer" : "ha-cluster:openstack:Machine";
-    if (kind === undefined || id === undefined || resource.delete === true || !urn.includes(`${parentType}$`))
-      return [];
-    const name = resourceName(resource);
-    const server = kind === "server" ? name : name.replace(/-(external|internal|data)$/, "");
-    const [zone, volumeType] = ["availabilityZone", "volumeType"].map((key) => readStringProperty(resource, key));
-    return [
-      { kind, type, name, urn, id, server, isTainted: taint === true, ...(kind === "volume" && { zone, volumeType }) },
-    ];
-  });
-}
+import type { Deployed, ServerResource } from "../state/deployed";
 
 /**
  * Whether the operator has told Pulumi to replace the resource, with `pulumi up --replace` or `pulumi state taint`.

@@ -1,5 +1,6 @@
 import type { PlannedServer } from "../plan/plan";
-import type { DeployedServer } from "./deployed";
+import type { DeployedServer } from "../state/deployed";
+import { mapValues } from "../base/records";
 
 /** A server that is both in the plan and in the state. */
 export interface PlannedAndDeployedServer {
@@ -18,4 +19,12 @@ export interface MatchedServers {
   leaving: DeployedServer[];
   /** The deployed servers whose availability zone in the stack file differs from the zone in the Pulumi state. */
   rezoned: PlannedAndDeployedServer[];
+}
+
+/** Computes a value for each server, by server ID. Servers for which it is undefined are left out. */
+export function mapDeployedServers<T>(
+  pairs: readonly PlannedAndDeployedServer[],
+  transform: (pair: PlannedAndDeployedServer) => T | undefined,
+): Record<string, T> {
+  return mapValues(Object.fromEntries(pairs.map((pair) => [pair.planned.id, pair])), transform);
 }

@@ -1,7 +1,6 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
-import type { Deployed } from "./deployed";
+import type { Deployed } from "../state/deployed";
 import { MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
-import { fileInBundle } from "./files";
 import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
 
 /**
@@ -12,17 +11,17 @@ import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
  */
 export function assignDbMigrationServers(
   plan: Plan,
-  { servers, bundles }: Pick<Deployed, "servers" | "bundles">,
+  { servers, configs }: Pick<Deployed, "servers" | "configs">,
   unhealthy: readonly string[] = [],
 ): Plan {
   const chosen = new Map<string, string>();
   // The Pulumi state can still hold a deleted server's configuration files, so check the server list instead.
   const deployedIds = new Set(servers.flatMap(({ id, pushed }) => (pushed ? [id] : [])));
   const isDeployed = ({ id, host }: PlannedAppServer): boolean =>
-    host === undefined ? deployedIds.has(id) : bundles[id] !== undefined;
+    host === undefined ? deployedIds.has(id) : id in configs;
   const preferences: ((node: PlannedAppServer) => boolean)[] = [
-    (node) => isDeployed(node) && unhealthy.includes(node.hostname) && getsRelease(node, bundles),
-    (node) => isDeployed(node) && fileInBundle(bundles[node.id] ?? "", MIGRATION_COMMAND_PATH) !== "",
+    (node) => isDeployed(node) && unhealthy.includes(node.hostname) && getsRelease(node, configs),
+    (node) => isDeployed(node) && configs[node.id]?.has(MIGRATION_COMMAND_PATH) === true,
     isDeployed,
     () => true,
   ];
@@ -69,12 +68,12 @@ export function releaseChainOf({ release, group }: PlannedAppServer): string {
 }
 
 /** Whether this run deploys a release, and the stack has another application group that can proceed if it fails. */
-export function hasIndependentReleases({ appServers }: Plan, { bundles }: Pick<Deployed, "bundles">): boolean {
-  return new Set(appServers.map(releaseChainOf)).size > 1 && appServers.some((node) => getsRelease(node, bundles));
+export function hasIndependentReleases({ appServers }: Plan, { configs }: Pick<Deployed, "configs">): boolean {
+  return new Set(appServers.map(releaseChainOf)).size > 1 && appServers.some((node) => getsRelease(node, configs));
 }
 
-function getsRelease({ id, release }: PlannedAppServer, bundles: Deployed["bundles"]): boolean {
-  return release !== undefined && !fileInBundle(bundles[id] ?? "", TARGET_RELEASE_FILE).includes(`\n${release}\n`);
+function getsRelease({ id, release }: PlannedAppServer, configs: Deployed["configs"]): boolean {
+  return release !== undefined && !configs[id]?.readList(TARGET_RELEASE_FILE).includes(release);
 }
 
 function rolloutRank(isDeployed: boolean, migrates: boolean): number {
@@ -91,14 +90,14 @@ export function findServersWithRelease(
   kept: readonly PlannedAndDeployedServer[],
   recreated: readonly PlannedAndDeployedServer[],
   { appServers }: Pick<Plan, "appServers">,
-  {
-    uploadedReleases,
-    releaseUploadMachineIds: uploadTargets,
-  }: Pick<Deployed, "uploadedReleases" | "releaseUploadMachineIds">,
+  { uploadedReleases, steps }: Pick<Deployed, "uploadedReleases" | "steps">,
 ): string[] {
   const hosts = appServers.filter(
     ({ id, host, release }) =>
-      host && release !== undefined && uploadedReleases[id] === release && uploadTargets[id] === host.login.hostKey,
+      host &&
+      release !== undefined &&
+      uploadedReleases[id] === release &&
+      steps.release[id]?.machine === host.login.hostKey,
   );
   const cloudServers = kept.flatMap(({ planned: node }) => {
     if (node.role !== "app-server" || recreated.some(({ planned }) => planned.id === node.id)) return [];

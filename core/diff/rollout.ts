@@ -1,172 +1,19 @@
 import type { SampleAppFiles } from "../tiers/app/samples";
 import { digestPem } from "../plan/lint/chain";
 import type { Plan, PlannedServer } from "../plan/plan";
-import { listDistinctSites, planServedSite, type ServedSite } from "../plan/servedSite";
-import { readServedSites } from "./readServedSites";
+import { listDistinctSites, planServedSite } from "../plan/servedSite";
+import { readServedSites } from "../state/legacy/readServedSites";
 import { isBackendTransitionDue } from "./backendTransition";
-import { rerunReasonAfterInterruption } from "./pushTriggers";
 import type { Change } from "./change";
-import type { Deployed, StateResource, LastRollout, ActiveSecretVersions } from "./deployed";
-import { renderConfigTextByServer, diffBundles, applyBundleDiff } from "./files";
+import type { Deployed } from "../state/deployed";
+import { renderConfigTextByServer } from "./files";
 import { releaseChainOf, sortAppServersForRollout } from "./releases";
 import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
-import { selectSecretVersionsToRecord } from "./secretVersions";
 import { getStoreNameOfServer } from "../tiers/store/stores";
 import { renderTemporaryBundle } from "./transitions";
 import { jumpHostDatacenterOf } from "../plan/servers";
-
-/**
- * The record of planned server updates that `pulumi up` saves in the state before it changes anything. The property
- * names are stored and must not change.
- */
-export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secrets"> {
-  number: number;
-  /** The configuration files that earlier interrupted runs may have left on each server, by server ID. */
-  left: LastRollout["possibleBundles"];
-  /** The configuration updates of already deployed servers, in rollout order. */
-  steps: RolloutStep[];
-  /** IDs of the servers that have never been configured. */
-  made: string[];
-  /** IDs of the servers that this run sends nothing to. Absent for a targeted run, and in older records. */
-  untouched?: string[];
-  versions?: ActiveSecretVersions;
-  /**
-   * Digests of the certificates that this run deploys, and of those that may be deployed already. `before` is absent if
-   * unknown.
-   */
-  certificates?: { brought: string[]; before?: string[] };
-  /** What this run's plan serves, followed by what the load balancers may have served before. */
-  served?: ServedSite[];
-}
-
-interface RolloutStep {
-  id: string;
-  /**
-   * Set if this step installs a temporary configuration: a description such as "port 8080 to 9090", which always
-   * differs from the server's previous description.
-   */
-  between?: string;
-  /**
-   * The comment that the server's configuration Command has in the Pulumi state once this step has completed. Set only
-   * if the step changes no files, because comparing files then cannot show whether it ran.
-   */
-  after?: string;
-  /**
-   * The stage number and name of the sequence that this step belongs to. A step starts only after the earlier steps of
-   * its sequence, and all steps of lower stages, have completed.
-   */
-  chain: [number: number, name: string];
-  text: string;
-  /**
-   * Set if `text` contains only the differences from the server's deployed configuration files; see
-   * {@link compactRolloutRecord}.
-   */
-  partly?: true;
-}
-
-/**
- * What the Pulumi state records about completed configuration pushes, by server ID: the files, the description of the
- * last two-step change, and the rerun reason.
- */
-type CompletedPushes = Record<"bundles" | "transitionLabels" | "after", Readonly<Record<string, string | undefined>>>;
-
-/**
- * Determines whether the last `pulumi up` completed, and which files and secrets it may have left on the servers.
- *
- * @param record the record saved by the cluster component. Absent if the last run used an ha-cluster version that kept
- * none.
- * @param end the run number that was saved at the end of the last completed run
- * @param interrupted Pulumi's pending Commands by name, used only if there is no record
- */
-export function readLastRollout(
-  record: RolloutRecord | undefined,
-  end: number | undefined,
-  interrupted: ReadonlyMap<string, StateResource>,
-  arrived: CompletedPushes,
-): LastRollout {
-  if (record) {
-    const { number, by, note, versions, certificates, secrets } = record;
-    const isComplete = number === end;
-    const possibleBundles = findPossiblyPushedConfigs(record, arrived);
-    const served = certificates && possiblyServedCertificates(certificates, isComplete);
-    return {
-      ...{ number, isComplete, possibleBundles, ...selectSecretVersionsToRecord(versions, isComplete) },
-      ...{ ...(by && { by }), ...(note !== undefined && { note }), ...(served && { certificates: served }) },
-      ...(secrets && { secrets }),
-      ...(record.served && { served: isComplete ? record.served.slice(0, 1) : record.served }),
-      ...(record.untouched && {
-        settled: [...record.untouched, ...record.made.filter((id) => arrived.bundles[id] !== undefined)],
-      }),
-    };
-  }
-  const possibleBundles: Record<string, string[]> = {};
-  for (const [name, { inputs }] of interrupted) {
-    const [, id] = /^(.+)-(?:config|between)$/.exec(name) ?? [];
-    if (id !== undefined && typeof inputs?.["stdin"] === "string") (possibleBundles[id] ??= []).push(inputs["stdin"]);
-  }
-  return { number: 0, isComplete: interrupted.size === 0, possibleBundles };
-}
-
-function possiblyServedCertificates(
-  { brought, before }: NonNullable<RolloutRecord["certificates"]>,
-  ended: boolean,
-): string[] | undefined {
-  return ended ? brought : before && [...new Set([...brought, ...before])];
-}
-
-/**
- * Shrinks a rollout record by storing only the changed files of each step. The Pulumi state already holds each server's
- * full configuration.
- */
-export function compactRolloutRecord(record: RolloutRecord, { bundles }: Pick<Deployed, "bundles">): RolloutRecord {
-  const steps = record.steps.map((step) => ({
-    ...step,
-    text: diffBundles(bundles[step.id] ?? "", step.text),
-    partly: true as const,
-  }));
-  return { ...record, steps };
-}
-
-/** Applies a function to every bundle of configuration files in a rollout record. */
-export function mapConfigTextsInRolloutRecord(
-  record: RolloutRecord,
-  transform: (text: string) => string,
-): RolloutRecord {
-  const left = Object.entries(record.left).map(([id, texts]) => [id, texts.map(transform)]);
-  return {
-    ...record,
-    left: Object.fromEntries(left) as RolloutRecord["left"],
-    steps: record.steps.map((step) => ({ ...step, text: transform(step.text) })),
-  };
-}
-
-function findPossiblyPushedConfigs(
-  { number, left, made, ...record }: RolloutRecord,
-  { bundles, transitionLabels, after }: CompletedPushes,
-): LastRollout["possibleBundles"] {
-  const steps = record.steps.map((step) =>
-    step.partly ? { ...step, text: applyBundleDiff(bundles[step.id] ?? "", step.text) } : step,
-  );
-  const arrived = (step: RolloutStep): boolean => {
-    if (step.between !== undefined) return transitionLabels[step.id] === step.between;
-    return step.after === undefined ? bundles[step.id] === step.text : after[step.id] === step.after;
-  };
-  const mayHaveBegun = ({ chain: [number, name] }: RolloutStep, index: number): boolean =>
-    steps.slice(0, index).every((each) => {
-      const [before, chain] = each.chain;
-      return arrived(each) || (before >= number && chain !== name);
-    });
-  const reached = new Set(steps.filter(arrived).map(({ id }) => id));
-  const configsByServer = Object.fromEntries(
-    Object.entries(left).filter(
-      ([id]) => !reached.has(id) && !(after[id] ?? "").split("; ").includes(rerunReasonAfterInterruption(number - 1)),
-    ),
-  );
-  for (const { id, text } of steps.filter((step, index) => mayHaveBegun(step, index) && !arrived(step)))
-    configsByServer[id] = [...new Set([...(configsByServer[id] ?? []), text])];
-  for (const id of made) if (bundles[id] === undefined) configsByServer[id] = [];
-  return configsByServer;
-}
+import { selectSecretVersionsToRecord, type RolloutRecord, type RolloutStep } from "../state/rolloutRecord";
+import { omitUndefined } from "../base/records";
 
 /**
  * Whether roles must be updated one after another instead of in parallel. That is the case when a server will be
@@ -252,13 +99,11 @@ export function orderStoreServers<Node extends PlannedServer>(
 export function createRolloutRecord(
   plan: Plan,
   change: Change,
-  { rollout, bundles }: Pick<Deployed, "rollout" | "bundles">,
+  { rollout, configs }: Pick<Deployed, "rollout" | "configs">,
   samples: SampleAppFiles,
 ): RolloutRecord {
-  const left = rollout.isComplete
-    ? []
-    : Object.entries(rollout.possibleBundles).filter(([id]) => bundles[id] !== undefined);
-  const before = Object.keys(bundles).length === 0 ? [] : rollout.certificates;
+  const left = rollout.isComplete ? [] : Object.entries(rollout.possibleBundles).filter(([id]) => id in configs);
+  const before = Object.keys(configs).length === 0 ? [] : rollout.certificates;
   const steps: RolloutStep[] = [];
   const made: string[] = [];
   for (const { planned: node } of change.kept) {
@@ -296,9 +141,10 @@ export function createRolloutRecord(
       const { id } = node;
       const chain = chainOf(node, number);
       const text = texts[id]!;
-      if (bundles[id] === undefined) made.push(id);
-      else if (bundles[id] !== text) steps.push({ id, chain, text });
-      else if (change.transitions[id]?.open === true) steps.push({ id, after: change.pushTriggers[id]!, chain, text });
+      if (!(id in configs)) made.push(id);
+      else if (configs[id]!.bundle !== text) steps.push({ id, chain, text });
+      else if (change.transitions[id]?.open === true)
+        steps.push({ id, after: change.pushTriggers.config[id]!, chain, text });
     }
   });
   return {
@@ -306,11 +152,11 @@ export function createRolloutRecord(
     left: Object.fromEntries(left),
     steps,
     made,
-    ...selectSecretVersionsToRecord(change.versions, false),
+    ...omitUndefined({ versions: selectSecretVersionsToRecord(change.versions, false) }),
     certificates: {
       brought: plan.certificates.map(({ certificate }) => digestPem(certificate)),
       ...(before && { before }),
     },
-    served: listDistinctSites([planServedSite(plan), ...readServedSites({ rollout, bundles })]),
+    served: listDistinctSites([planServedSite(plan), ...readServedSites({ rollout, configs })]),
   };
 }

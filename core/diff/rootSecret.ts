@@ -12,8 +12,8 @@ import {
 import { DerivedSecrets } from "../secrets/derive";
 import type { Change } from "./change";
 import { checkRootSecretStrength } from "./checks/secrets";
-import type { Deployed } from "./deployed";
-import { parseSshUserAndKeyVersions } from "./logins";
+import type { Deployed } from "../state/deployed";
+import { parseSshUserAndKeyVersions } from "../state/login";
 
 /*
  * A new root secret changes every derived secret. The rotation code sees this as a new version of each secret, so it

@@ -3,8 +3,8 @@ import type { Secrets } from "../config/spec";
 import { parseCertificates, formatIsoDate, digestPem, earliestCertificateExpiry } from "../plan/lint/chain";
 import type { Plan } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
-import type { Deployed, SecretFingerprints } from "./deployed";
-import { readServedSites } from "./readServedSites";
+import type { Deployed, SecretFingerprints } from "../state/deployed";
+import { readServedSites } from "../state/legacy/readServedSites";
 
 type Fingerprinter = Pick<DerivedSecrets, "fingerprints">;
 
@@ -62,7 +62,7 @@ function fingerprintLogins(
 export function describeLostLogins(
   { httpUsers = {} }: Secrets,
   derived: Fingerprinter,
-  deployed: Pick<Deployed, "bundles" | "rollout">,
+  deployed: Pick<Deployed, "configs" | "rollout">,
 ): string[] {
   const before = deployed.rollout.secrets;
   if (before?.httpUsers === undefined || derived.fingerprints(JSON.stringify(httpUsers)).includes(before.httpUsers))

@@ -1,10 +1,9 @@
 import { describeRootDisk } from "../base/bootVolume";
 import type { Role } from "../plan/servers";
-import { describeChangedDataDefaults } from "./changedDefaults";
-import { describeClientImpact } from "./clientImpact";
+import { describeChangedDataDefaults } from "../state/legacy/changedDefaults";
+import { describeClientImpact } from "../state/legacy/clientImpact";
 import type { Change } from "./change";
-import type { Deployed } from "./deployed";
-import { changedFiles } from "./files";
+import type { Deployed } from "../state/deployed";
 import { describeRelaxedHealthChecks } from "./backendTransition";
 import type { PlannedServer } from "../plan/plan";
 import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
@@ -16,8 +15,9 @@ import { DATABASE_ENGINES } from "../tiers/database/engines";
 import { needsSampleAppRestart } from "../tiers/app/samples";
 import { renderStoreConfigFiles } from "../tiers/store/render/files";
 import { getStoreDefinition, describeMajorityLoss } from "../tiers/store/stores";
-import { parseDatabaseTlsLevel } from "../tiers/database/tls";
 import { SHARED_FOLDERS_FILE } from "../tiers/app/render/sharedFolders";
+import { changedFiles } from "../render/bundle";
+import { ServerConfig } from "../state/ServerFiles";
 
 const APP_RESTART_FILES = [
   "/etc/systemd/system/app.service",
@@ -85,7 +85,7 @@ export function summarizeDiff(
   const replaced = new Set(change.replaced.map(({ planned }) => planned.id));
   const pushed = change.kept.flatMap(({ planned }) => {
     if (replaced.has(planned.id)) return [];
-    const files = changedFiles(deployed.bundles[planned.id] ?? "", bundles[planned.id] ?? "");
+    const files = changedFiles(deployed.configs[planned.id]?.bundle ?? "", bundles[planned.id] ?? "");
     return files.length === 0 ? [] : [{ planned, files }];
   });
   const lines: [datacenter: string, line: string][] = [
@@ -260,7 +260,7 @@ function describeServerPasswordChange(
 }
 
 function restartsOnPasswordRotation(node: PlannedServer, files = ""): boolean {
-  if (node.role === "database" || node.role === "witness") return parseDatabaseTlsLevel(files) !== "none";
+  if (node.role === "database" || node.role === "witness") return new ServerConfig(files).databaseTlsLevel !== "none";
   if (node.role === "store") return getStoreDefinition(node.store).restartsOnPasswordChange === true;
   return (
     node.role === "app-server" &&
@@ -317,16 +317,18 @@ function describeResumedConfigUpdates(
 ): [string, string][] {
   if (!deployed.rollout.isComplete) return [];
   return kept
-    .filter(({ planned: { id } }) => !others.includes(id) && pushTriggers[id] !== deployed.pushTriggers[id])
+    .filter(
+      ({ planned: { id } }) => !others.includes(id) && pushTriggers.config[id] !== deployed.steps.config[id]?.trigger,
+    )
     .map(({ planned: { id, datacenter, role } }) => [
       datacenter,
-      `${id}: its files are pushed again to finish an interrupted change (${pushTriggers[id]!}); ${role === "load-balancer" ? VIP_HANDOVER_SUMMARY : "services whose files differ restart"}`,
+      `${id}: its files are pushed again to finish an interrupted change (${pushTriggers.config[id]!}); ${role === "load-balancer" ? VIP_HANDOVER_SUMMARY : "services whose files differ restart"}`,
     ]);
 }
 
 /** Returns the preview line announcing that files are pushed again, because the last run was interrupted. */
-function describeInterruptedRollout({ bundles, rollout: { number, isComplete, settled = [] } }: Deployed): string[] {
-  const ids = Object.keys(bundles).filter((id) => !settled.includes(id));
+function describeInterruptedRollout({ configs, rollout: { number, isComplete, settled = [] } }: Deployed): string[] {
+  const ids = Object.keys(configs).filter((id) => !settled.includes(id));
   if (isComplete || ids.length === 0) return [];
   return [
     `rollout ${number} was interrupted: scripts and files are pushed to ${settled.length === 0 ? "every server" : ids.sort().join(", ")} again, one server at a time; servers that already have them are not affected`,

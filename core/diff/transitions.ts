@@ -1,24 +1,25 @@
-import type { InterfaceAddress, Plan, PlannedAppServer, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
+import type { InterfaceAddress, Plan, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
 import { applyRolloutOverrides, type RolloutOverrides } from "../plan/transition";
 import type { Bind } from "../plan/haproxy";
 import { type BackendTransition, withTransitionalBackends } from "./backendTransition";
-import { renderTemporaryAppBundle } from "./temporaryAppBundle";
+import { renderTemporaryAppBundle } from "../state/temporaryAppBundle";
 import { requireDatabaseCluster } from "../tiers/database/cluster";
 import {
   pickOverridableVrrpSettings,
   type VrrpSettingsByInstance,
-  parseVrrpAdvertSettings,
+  getDeployedVrrpSettings,
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
 } from "./adverts";
 import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "./database";
-import type { Deployed } from "./deployed";
-import { fileInBundle } from "./files";
-import { hasTemporaryConfig, listPossiblyDeployedConfigs } from "./pushedBundles";
-import type { PlannedAndDeployedServer } from "./matched";
+import type { Deployed } from "../state/deployed";
+import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs";
+import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched";
 import type { SampleAppFiles } from "../tiers/app/samples";
 import { bundleFiles } from "../render/bundle";
 import { renderServerFiles } from "../render/files";
+import { ServerConfig } from "../state/ServerFiles";
+import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
 
 /**
  * A server's transitional configuration. It is needed when two sides must agree on a setting but are updated one server
@@ -28,33 +29,21 @@ import { renderServerFiles } from "../render/files";
  * First the load balancers support both the old and the new value. Then the servers behind them are updated, with
  * applications also answering on their old port. Finally every server gets its planned configuration.
  */
-export interface TemporaryServerConfig {
+export interface TemporaryServerConfig extends OneTimeStep {
   /** An application server's old TCP ports, to which the load balancers may still connect. Empty for other roles. */
   previousPorts: number[];
   /** The files of an application server's last completed push. Absent for other roles. */
   deployedBundle?: string | undefined;
   /** The old settings that a load balancer keeps supporting during the rollout. Absent for other roles. */
   transition?: RolloutOverrides;
-  /** A description of the change, appended to the remote command. A new text makes Pulumi rerun the command. */
-  label: string;
-  isDue: boolean;
   /** Whether the server has yet to receive the final configuration that replaces the temporary one. */
   open: boolean;
 }
 
-/**
- * A pause that lets connections close if they were opened before the load balancers were updated. Such connections may
- * still use an old port.
- */
-export interface ConnectionDrainPause {
-  label: string;
-  isDue: boolean;
-}
-
 /** The ports, addresses, limits and VRRP settings that may currently be in effect, collected from all servers. */
 interface DeployedConnectionSettings {
-  /** The ports to which the load balancers connect, by application address. */
-  backendPorts: ReadonlyMap<string, ReadonlySet<number>>;
+  /** The endpoints to which the load balancers connect. */
+  backendServers: Bind[];
   /** Database endpoints in use that differ from the planned one. */
   oldDatabaseEndpoints: Bind[];
   oldDatabaseReadEndpoints: Bind[] | undefined;
@@ -73,35 +62,13 @@ export function planTemporaryConfigs(
   deployed: Deployed,
 ): Record<string, TemporaryServerConfig> {
   const found = collectConnectionSettings(plan, kept, deployed);
-  return Object.fromEntries(
-    kept.flatMap(({ planned, current }): [string, TemporaryServerConfig][] => {
-      const { transitionLabel } = current;
-      const { why, ...settings } = planTemporaryServerConfig(
-        planned,
-        listPossiblyDeployedConfigs(current, deployed),
-        plan,
-        found,
-      );
-      const own = {
-        ...settings,
-        ...(planned.role === "app-server" && { deployedBundle: deployed.bundles[planned.id] }),
-      };
-      if (why.length > 0) {
-        const label = why.join(", ");
-        // Change the label so that Pulumi reruns the Command. The server may have been reconfigured since.
-        return [
-          [
-            planned.id,
-            { ...own, label: transitionLabel === label ? `${label}, again` : label, isDue: true, open: true },
-          ],
-        ];
-      }
-      if (transitionLabel === undefined) return [];
-      return [
-        [planned.id, { ...own, label: transitionLabel, isDue: false, open: hasTemporaryConfig(current, deployed) }],
-      ];
-    }),
-  );
+  return mapDeployedServers(kept, ({ planned, current }) => {
+    const configs = listPossiblyDeployedConfigs(current, deployed);
+    const { why, ...settings } = planTemporaryServerConfig(planned, configs, plan, found);
+    const step = planOneTimeStep(why.join(", "), current.labels.between);
+    const own = planned.role === "app-server" && { deployedBundle: deployed.configs[planned.id]?.bundle };
+    return step && { ...settings, ...own, ...step, open: step.isDue || planned.id in deployed.temporaryConfigs };
+  });
 }
 
 function collectConnectionSettings(
@@ -109,26 +76,26 @@ function collectConnectionSettings(
   kept: readonly PlannedAndDeployedServer[],
   deployed: Deployed,
 ): DeployedConnectionSettings {
-  const [balancers, backendBundles] = [true, false].map((isBalancer) =>
+  const [balancers, others] = [true, false].map((isBalancer) =>
     kept
       .filter(({ planned }) => (planned.role === "load-balancer") === isBalancer)
       .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed)),
-  ) as [string[], string[]];
-  const backendPorts = parseBackendPorts(balancers);
+  ) as [ServerConfig[], ServerConfig[]];
   return {
-    backendPorts,
-    oldDatabaseEndpoints: findOldDatabaseEndpoints(backendBundles, plan),
-    oldDatabaseReadEndpoints: findOldReadEndpoints(backendBundles, plan),
-    gateways: findOldGateways(backendBundles, plan),
+    backendServers: balancers.flatMap(({ backends }) => backends.flatMap(({ servers }) => servers)),
+    oldDatabaseEndpoints: findOldDatabaseEndpoints(others, plan),
+    oldDatabaseReadEndpoints: findOldReadEndpoints(others, plan),
+    gateways: findOldGateways(others, plan),
     appPortsByAddress: Object.fromEntries(
       kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const listeningPorts = parseListeningPorts(listPossiblyDeployedConfigs(current, deployed));
+        const [first = [], ...rest] = listPossiblyDeployedConfigs(current, deployed).map(({ appPorts }) => appPorts);
+        const listeningPorts = first.filter((port) => rest.every((each) => each.includes(port)));
         const [port] = listeningPorts;
         return port === undefined || listeningPorts.includes(planned.port) ? [] : [[planned.internal, port]];
       }),
     ),
-    adverts: balancers.map(parseVrrpAdvertSettings),
+    adverts: balancers.map(getDeployedVrrpSettings),
     previousAddresses: findOldAddresses(kept, deployed),
   };
 }
@@ -138,26 +105,24 @@ function findOldAddresses(
   kept: readonly PlannedAndDeployedServer[],
   deployed: Deployed,
 ): DeployedConnectionSettings["previousAddresses"] {
-  const found = kept.flatMap(({ planned, current }): [string, InterfaceAddress[]][] => {
-    if (planned.role !== "load-balancer") return [];
+  const found = mapDeployedServers(kept, ({ planned, current }) => {
+    if (planned.role !== "load-balancer") return undefined;
     const { ipv4, ipv6 } = planned.external;
     const own = listPossiblyDeployedConfigs(current, deployed)
-      .flatMap((text) => [...fileInBundle(text, "/etc/ha-cluster/addresses").matchAll(/^(\S+) (\S+)\/(\d+) \S+$/gm)])
-      .filter(([, device]) => device === planned.externalInterface)
-      .map(([, , address, length]) => ({ address: address!, prefixLength: Number(length) }))
+      .flatMap(({ addresses }) => addresses.filter(({ device }) => device === planned.externalInterface))
       .filter(({ address }) => ![ipv4, ipv6].includes(address) && (ipv6 !== undefined || !address.includes(":")));
-    return [[planned.id, [...new Map(own.map((each) => [each.address, each])).values()]]];
+    return [...new Map(own.map(({ address, prefixLength }) => [address, { address, prefixLength }])).values()];
   });
-  return found.some(([, own]) => own.length > 0) ? Object.fromEntries(found) : {};
+  return Object.values(found).flat().length > 0 ? found : {};
 }
 
 /** Plans one server's temporary configuration. `why` lists the reasons, and is empty if the server needs none. */
 function planTemporaryServerConfig(
   node: PlannedServer,
-  texts: readonly string[],
+  configs: readonly ServerConfig[],
   plan: Plan,
   {
-    backendPorts,
+    backendServers,
     oldDatabaseEndpoints: endpoints,
     oldDatabaseReadEndpoints: readers,
     gateways,
@@ -190,17 +155,21 @@ function planTemporaryServerConfig(
     };
     return { previousPorts: [], transition, why };
   }
-  const gateway = findOldGateways(texts, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
+  const gateway = findOldGateways(configs, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
   if (node.role !== "app-server") return { previousPorts: [], why: gateway };
-  const previousPorts = findOldPorts(node, backendPorts);
+  const previousPorts = [
+    ...new Set(backendServers.filter(({ address }) => address === node.internal).map(({ port }) => port)),
+  ]
+    .filter((port) => port !== node.port)
+    .sort((a, b) => a - b);
   const why = [
     ...gateway,
     ...(previousPorts.length > 0 ? [`port ${previousPorts.join(" and ")} to ${node.port}`] : []),
-    ...findOldDatabaseEndpoints(texts, plan).map(
+    ...findOldDatabaseEndpoints(configs, plan).map(
       ({ address, port }) =>
         `database ${address}:${port} to ${requireDatabaseCluster(plan).address}:${requireDatabaseCluster(plan).port}`,
     ),
-    ...(findOldReadEndpoints(texts, plan)
+    ...(findOldReadEndpoints(configs, plan)
       ? [planned ? `readers at ${formatEndpoint(planned)}` : "no port for readers"]
       : []),
   ];
@@ -225,20 +194,21 @@ export function changesLoadBalancerAddresses(move: TemporaryServerConfig | undef
   return move?.isDue === true && Object.keys(move.transition?.previousAddresses ?? {}).length > 0;
 }
 
+/**
+ * Plans a pause that lets connections close if they were opened before the load balancers were updated. Such
+ * connections may still use an old port.
+ */
 export function planConnectionDrainPause(
   moves: Record<string, TemporaryServerConfig>,
   kept: readonly PlannedAndDeployedServer[],
   deployed: Deployed,
-): ConnectionDrainPause | undefined {
-  const { pause: last } = deployed;
+): OneTimeStep | undefined {
   const why = kept.flatMap(({ planned }) => {
     if (planned.role !== "app-server") return [];
     const move = moves[planned.id];
     return move?.open === true ? [move.label] : [];
   });
-  if (why.length === 0) return last === undefined ? undefined : { label: last, isDue: false };
-  const label = [...new Set(why)].join(", ");
-  return { label: last === label ? `${label}, again` : label, isDue: true };
+  return planOneTimeStep([...new Set(why)].join(", "), deployed.labels["ports-pause"]);
 }
 
 /**
@@ -258,40 +228,10 @@ function planTemporaryVrrpSettings(
   );
 }
 
-/** The backend ports in the pushed haproxy.cfg files, by server address. */
-function parseBackendPorts(bundles: readonly string[]): Map<string, Set<number>> {
-  const backendPorts = new Map<string, Set<number>>();
-  for (const text of bundles) {
-    for (const [, address, port] of text.matchAll(/^ +server \S+ ([0-9.]+):(\d+)/gm)) {
-      backendPorts.set(address!, (backendPorts.get(address!) ?? new Set<number>()).add(Number(port)));
-    }
-  }
-  return backendPorts;
-}
-
-/** Lists the TCP ports on which an application answers, whichever of these configurations its server has. */
-function parseListeningPorts(bundles: readonly string[]): number[] {
-  const [first = [], ...others] = bundles.map((text) => {
-    const [, listens] = /^LISTEN_PORT=(\d+)$/m.exec(fileInBundle(text, "/etc/ha-cluster/app.env")) ?? [];
-    const redirects = fileInBundle(text, "/etc/nftables.conf").matchAll(/tcp dport (\d+) redirect to :(\d+)/g);
-    return [listens, ...[...redirects].flatMap(([, from, to]) => (to === listens ? [from] : []))].map(Number);
-  });
-  return first.filter((port) => others.every((each) => each.includes(port)));
-}
-
-function findOldPorts(
-  { internal, port }: PlannedAppServer,
-  backendPorts: DeployedConnectionSettings["backendPorts"],
-): number[] {
-  return [...(backendPorts.get(internal) ?? [])].filter((each) => each !== port).sort((a, b) => a - b);
-}
-
 /** The distinct gateways of the servers behind the load balancers, except for the planned gateway. */
-function findOldGateways(bundles: readonly string[], { internal }: Plan): string[] {
-  const found = bundles.flatMap((text) => [
-    ...fileInBundle(text, "/etc/ha-cluster/addresses").matchAll(/^\S+ \S+\/\d+ ([0-9.]+)$/gm),
-  ]);
-  return [...new Set(found.map(([, gateway]) => gateway!))].filter((each) => each !== internal.vip);
+function findOldGateways(configs: readonly ServerConfig[], { internal }: Plan): string[] {
+  const found = configs.flatMap(({ addresses }) => addresses.flatMap(({ gateway }) => gateway ?? []));
+  return [...new Set(found)].filter((each) => each !== internal.vip);
 }
 
 /** Renders a server's temporary configuration files for the first step of a two-step rollout. */

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from "node:util";
 import { type Plan, serverSoftwareOf } from "../plan/plan";
 import { computeScriptsVersion, type ScriptsWithRoles, selectScriptsForRole } from "../render/scripts";
 import type { Change } from "./change";
-import { type Deployed, STEPS_BEFORE_CONFIG_PUSH } from "./deployed";
-import type { RolloutRecord } from "./rollout";
+import { type Deployed, PUSH_STEPS } from "../state/deployed";
+import type { RolloutRecord } from "../state/rolloutRecord";
 
 /**
  * In a run that changes only applications, lists the servers of the other roles that receive nothing. If the run fails,
@@ -29,11 +29,8 @@ export function listUntouchedServers(
       role !== "app-server" &&
       change.protectedServers.includes(id) &&
       change.logins[id]?.isDue !== true &&
-      change.pushTriggers[id] === deployed.pushTriggers[id] &&
-      STEPS_BEFORE_CONFIG_PUSH.every(
-        (step) => change.preliminaryPushTriggers[step][id] === deployed.preliminaryPushTriggers[step][id],
-      ) &&
-      deployed.scriptVersions[id] ===
+      PUSH_STEPS.every((step) => change.pushTriggers[step][id] === deployed.steps[step][id]?.trigger) &&
+      deployed.steps.scripts[id]?.scriptVersion ===
         computeScriptsVersion(selectScriptsForRole(scripts, role, serverSoftwareOf(plan, planned)));
     return isUntouched ? [id] : [];
   });

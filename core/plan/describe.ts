@@ -5,6 +5,7 @@ import { type Plan, listServers } from "./plan";
 import type { SshLogin } from "../config/hosts";
 import { type AppServer, jumpHostDatacenterOf, type Server } from "./servers";
 import { getStoreDefinition } from "../tiers/store/stores";
+import { omitUndefined } from "../base/records";
 
 /** The summary of a cluster for operators: its addresses, its servers, and how to log in to them. */
 export interface ClusterSummary {
@@ -116,8 +117,4 @@ function sshDestination({ user, host: name, port }: SshLogin): string {
 
 function bracketIpv6(address: string): string {
   return address.includes(":") ? `[${address}]` : address;
-}
-
-function omitUndefined<T extends object>(value: T): T {
-  return Object.fromEntries(Object.entries(value).filter(([, each]) => each !== undefined)) as T;
 }

@@ -1,7 +1,9 @@
+import { posix } from "node:path";
 import type { ConfigFile } from "../base/file";
 
 /** The prefix of each file's header line in a file bundle (several files joined into one text). */
 export const BUNDLE_HEADER_PREFIX = "==> ";
+const BUNDLE_END = `${BUNDLE_HEADER_PREFIX}end\n`;
 
 /**
  * Joins files into one plain text, which push.sh reads on stdin and in which `pulumi preview --diff` shows exactly the
@@ -9,7 +11,25 @@ export const BUNDLE_HEADER_PREFIX = "==> ";
  */
 export function bundleFiles(files: readonly ConfigFile[]): string {
   const sorted = [...files].sort((a, b) => (a.path < b.path ? -1 : 1));
-  return [...sorted.map(renderBundleSection), `${BUNDLE_HEADER_PREFIX}end\n`].join("");
+  return [...sorted.map(renderBundleSection), BUNDLE_END].join("");
+}
+
+export interface BundledFile {
+  path: string;
+  mode: string;
+  owner: string;
+  text: string;
+  /** The name of the shared text that stands for the file's contents; see {@link compactBundle}. */
+  reference?: string;
+}
+
+/** Reverses {@link bundleFiles}. */
+export function parseBundle(bundle: string): BundledFile[] {
+  return [...splitBundle(bundle)].map(([path, section]) => {
+    const end = section.indexOf("\n");
+    const [, , mode = "", owner = "", reference] = section.slice(0, end).split(" ");
+    return { path, mode, owner, text: section.slice(end + 1), ...(reference && { reference }) };
+  });
 }
 
 /**
@@ -21,9 +41,9 @@ export function bundleFiles(files: readonly ConfigFile[]): string {
  */
 export function compactBundle(text: string, texts: Readonly<Record<string, string>>): string {
   const names = new Map(Object.entries(texts).map(([name, each]) => [each, name]));
-  return splitBundleSections(text)
-    .map(([header, body]) => `${[header, names.get(body) ?? []].flat().join(" ")}\n${names.has(body) ? "" : body}`)
-    .join("");
+  return text.replaceAll(/^(==> .*)\n((?:(?!==> )[^\n]*\n)*)/gm, (section, header: string, body: string) =>
+    names.has(body) ? `${header} ${names.get(body)!}\n` : section,
+  );
 }
 
 /**
@@ -54,22 +74,7 @@ export function extractSharedFileContents(scripts: string): Record<string, strin
 
 /** Parses the output of {@link bundleFiles} into file contents by base name. All files must be in one directory. */
 export function parseBundleFileContents(text: string): Record<string, string> {
-  return Object.fromEntries(
-    splitBundleSections(text).flatMap(([header, body]) => {
-      const [, name] = /^==> \S*\/(\S+) /.exec(header) ?? [];
-      return name === undefined ? [] : [[name, body]];
-    }),
-  );
-}
-
-/**
- * Splits the output of {@link bundleFiles} into each file's header and content. The last entry is the `==> end` line.
- */
-function splitBundleSections(text: string): [header: string, body: string][] {
-  return text.split(/^(?===> )/m).map((section) => {
-    const end = section.indexOf("\n");
-    return [section.slice(0, end), section.slice(end + 1)];
-  });
+  return Object.fromEntries(parseBundle(text).map((file) => [posix.basename(file.path), file.text]));
 }
 
 function renderBundleSection(file: ConfigFile): string {
@@ -84,4 +89,48 @@ function renderBundleSection(file: ConfigFile): string {
     );
   }
   return `${BUNDLE_HEADER_PREFIX}${file.path} ${file.mode} root:${file.group ?? "root"}\n${text}`;
+}
+
+/** The sorted paths of the files that differ between two sets of configuration files, or exist in only one. */
+export function changedFiles(before: string, after: string): string[] {
+  const [old, now] = [splitBundle(before), splitBundle(after)];
+  return [...new Set([...old.keys(), ...now.keys()])].filter((path) => old.get(path) !== now.get(path)).sort();
+}
+
+/**
+ * Joins the configuration files that differ between `before` and `after` into one text. A removed file is represented
+ * by its path alone.
+ */
+export function diffBundles(before: string, after: string): string {
+  const now = splitBundle(after);
+  return [...changedFiles(before, after).map((path) => now.get(path) ?? removedFileLine(path)), BUNDLE_END].join("");
+}
+
+/** Applies the changes from {@link diffBundles} to a server's concatenated configuration files. Idempotent. */
+export function applyBundleDiff(text: string, changes: string): string {
+  const files = new Map([...splitBundle(text), ...splitBundle(changes)]);
+  const sorted = [...files].sort(([a], [b]) => (a < b ? -1 : 1));
+  return [...sorted.filter(([path, each]) => each !== removedFileLine(path)).map(([, each]) => each), BUNDLE_END].join(
+    "",
+  );
+}
+
+function removedFileLine(path: string): string {
+  return `${BUNDLE_HEADER_PREFIX}${path}\n`;
+}
+
+/**
+ * Extracts one file, including its header, from a server's concatenated configuration files. Empty if there is no such
+ * file.
+ */
+export function fileInBundle(text: string, path: string): string {
+  return splitBundle(text).get(path) ?? "";
+}
+
+/** Splits a bundle into the section of each file, including its header, by path. */
+function splitBundle(text: string): Map<string, string> {
+  const [, ...sections] = `\n${text}`.split(`\n${BUNDLE_HEADER_PREFIX}`);
+  const files = new Map(sections.map((each) => [/^\S*/.exec(each)![0], `${BUNDLE_HEADER_PREFIX}${each}\n`]));
+  files.delete("end");
+  return files;
 }

@@ -1,6 +1,7 @@
 import { parseNetwork } from "../config/ip";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import type { Server } from "../plan/servers";
+import type { VirtualAddress } from "../plan/vrrp";
 
 /** One address of a server, with the fields that interfaces(5) and network.sh need. */
 export interface InterfaceStanza {
@@ -91,10 +92,17 @@ export function renderInterfaceAddressList(stanzas: readonly InterfaceStanza[]):
 
 /** Lists every VIP that keepalived may add to this server, for drop-vips.sh. */
 export function renderVips(node: PlannedLoadBalancer): string {
-  return node.syncGroup.instances
-    .flatMap((instance) => [instance.virtualAddress, ...instance.additionalAddresses, ...instance.excludedAddresses])
+  return listVips(node)
     .map((vip) => `${vip.interface} ${vip.address}/${vip.prefixLength}\n`)
     .join("");
+}
+
+export function listVips({ syncGroup }: PlannedLoadBalancer): VirtualAddress[] {
+  return syncGroup.instances.flatMap((each) => [
+    each.virtualAddress,
+    ...each.additionalAddresses,
+    ...each.excludedAddresses,
+  ]);
 }
 
 /** Lists the addresses that checker.pl or check-network.sh pings. */

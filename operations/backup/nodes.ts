@@ -6,6 +6,7 @@ import { sortUnique } from "../../core/base/sortUnique";
 import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/files";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
+import { ServerFiles } from "../../core/state/ServerFiles";
 
 /** The backup commands treat the shared storage as a data store with this name. */
 export const STORAGE_BACKUP_NAME = "storage";
@@ -32,16 +33,14 @@ export interface BackupNodes {
 
 export type BackupServer = Pick<DeployedMachine, "name" | "role" | "files">;
 
-const findBackupSettingsFile = ({ files }: BackupServer) => files.find(({ path }) => path === BACKUP_SETTINGS_FILE);
-
-export const hasBackups = (server: BackupServer): boolean => findBackupSettingsFile(server) !== undefined;
+export const hasBackups = ({ files }: BackupServer): boolean => new ServerFiles(files).has(BACKUP_SETTINGS_FILE);
 
 /** Returns the sorted names of the stores that have backups enabled, including the shared storage. */
 export function listStoresWithBackups(machines: readonly BackupServer[]): string[] {
-  const facts = machines
-    .filter(({ role }) => role === "store" || role === "storage")
-    .map((each) => findBackupSettingsFile(each)?.text ?? "");
-  return sortUnique(facts.flatMap((text) => /^ENGINE=(.+)$/m.exec(text)?.[1] ?? []));
+  const stores = machines.filter(({ role }) => role === "store" || role === "storage");
+  return sortUnique(
+    stores.flatMap(({ files }) => new ServerFiles(files).readSettings(BACKUP_SETTINGS_FILE)["ENGINE"] ?? []),
+  );
 }
 
 /**
@@ -55,7 +54,7 @@ export async function queryBackupNodes(
   machines: readonly BackupServer[],
   store?: string,
 ): Promise<BackupNodes> {
-  const servers = machines.filter((each) => findBackupSettingsFile(each) && listStoresWithBackups([each])[0] === store);
+  const servers = machines.filter((each) => hasBackups(each) && listStoresWithBackups([each])[0] === store);
   const section = store === STORAGE_BACKUP_NAME ? "" : "stores.";
   if (servers.length === 0 && store !== undefined)
     throw new Error(

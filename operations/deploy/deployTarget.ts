@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { DEPLOY_SETTINGS_FILE, type DeploySettings } from "../../core/tiers/app/deployKeys";
 import type { AppServerAccess } from "../app/appServerAccess";
+import { ServerFiles } from "../../core/state/ServerFiles";
 
 // The values end up in an ssh configuration file, so the patterns are strict.
 const nameSchema = z.string().regex(/^[A-Za-z0-9][\w.-]*$/);
@@ -27,7 +28,7 @@ export type DeployTarget = z.infer<typeof targetSchema>;
 export const EXPORT_HINT = "Ask the operator for a current target file, from: ha-cluster deploy --export";
 
 export function createDeployTarget({ servers, jumpHosts, sshAccess }: AppServerAccess): DeployTarget {
-  const settings = servers.flatMap(({ files }) => files).find(({ path }) => path === DEPLOY_SETTINGS_FILE);
+  const settings = new ServerFiles(servers.flatMap(({ files }) => files)).readJson(DEPLOY_SETTINGS_FILE);
   if (!settings) throw new Error("The group has no deploy keys. Set appServers.<name>.deployKeys, and run: pulumi up");
   const describeHost = (name: string): DeployTarget["servers"] => {
     const address = sshAccess.ssh[name]?.split("@").at(-1);
@@ -36,7 +37,7 @@ export function createDeployTarget({ servers, jumpHosts, sshAccess }: AppServerA
   };
   return {
     version: 1,
-    group: (JSON.parse(settings.text) as DeploySettings).group,
+    group: (settings as DeploySettings).group,
     loadBalancers: jumpHosts.flatMap(describeHost),
     servers: servers.flatMap(({ name }) => describeHost(name)),
   };

@@ -2,14 +2,14 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { EngineEvent, StepEventMetadata } from "@pulumi/pulumi/automation";
 import { createPrivateFolder } from "../../clients/privateFolder";
-import { getUrnName, REMOTE_COMMAND_TYPE } from "../../clients/pulumi/resources";
+import { getUrnName, REMOTE_COMMAND_TYPE } from "../../core/state/resources";
 import { PULUMI_UP_TIMEOUT_MS } from "../../clients/pulumi/stack";
 import { REFUSAL_WARNING_PREFIX } from "../../core/diff/checkOverwrite";
-import { changedFiles } from "../../core/diff/files";
 import type { ClusterSummary } from "../../core/plan/describe";
 import type { StackOutcome } from "./collectRows";
 import { type FleetMember, quoteFailure } from "./fleetMember";
 import type { FleetChange } from "./rollOutInWaves";
+import { changedFiles } from "../../core/render/bundle";
 
 export interface MemberPreview extends StackOutcome {
   /** The number of resources for each Pulumi operation, such as `create` or `update`. */

@@ -4,6 +4,7 @@ import type { ClusterSummary } from "../../core/plan/describe";
 import { METRICS_PORT } from "../../core/plan/haproxy";
 import { NODE_METRICS_BACKEND } from "../../core/tiers/monitoring/monitoring";
 import type { MonitoredCluster } from "../../core/tiers/monitoring/scrapeConfigs";
+import { ServerFiles } from "../../core/state/ServerFiles";
 
 /**
  * Lists what a Prometheus outside the cluster can scrape. Without `monitoring.exposeServers`, `servers` is empty.
@@ -38,7 +39,7 @@ export function describeScrapeTargets(
       "The load balancers serve no metrics on their external addresses. Add the address of your Prometheus to `monitoring.from`, then run: pulumi up",
     );
   const exposesServers = machines.some(({ files }) =>
-    files.some(({ path, text }) => path === "/etc/haproxy/haproxy.cfg" && text.includes(NODE_METRICS_BACKEND)),
+    new ServerFiles(files).backends.some(({ name }) => name === NODE_METRICS_BACKEND),
   );
   return {
     customer,

@@ -5,6 +5,7 @@ import type { DatabaseEngine } from "../../core/tiers/database/engine";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { detectWitnessDaemon } from "../../core/tiers/database/witness";
+import { ServerFiles } from "../../core/state/ServerFiles";
 
 type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server">;
 
@@ -41,7 +42,9 @@ export async function recoverDatabase(
 ): Promise<string> {
   const databases = machines.flatMap((machine) => {
     const found = detectDeployedDatabaseEngine(machine.files);
-    return found ? { ...machine, address: /^NODE=(.*)$/m.exec(found.facts.text)![1]!, engine: found.engine } : [];
+    return found
+      ? { ...machine, address: new ServerFiles([found.facts]).findSetting("NODE")!, engine: found.engine }
+      : [];
   });
   if (databases.length === 0) throw new Error("this stack has no database servers managed by ha-cluster");
   const { quorumRecovery: without } = databases[0]!.engine;
@@ -117,7 +120,7 @@ async function connectToWitness(
   { fleet }: DatabaseRecoveryActions,
 ): Promise<(RecoveryServer & ServerSshRoute & { unit: string }) | undefined> {
   for (const machine of machines) {
-    const unit = detectWitnessDaemon(machine.files)?.unit;
+    const unit = detectWitnessDaemon(new ServerFiles(machine.files))?.unit;
     if (unit !== undefined)
       return { ...machine, unit, ...(await runViaAnyJumpHost(fleet, machines, machine.name, "true")) };
   }

@@ -1,8 +1,8 @@
 import { CUSTOMER_METADATA_KEY } from "../../core/plan/serverMetadata";
-import { getUrnName } from "../../clients/pulumi/resources";
+import { getUrnName, type ExportedDeployment, type StateResource } from "../../core/state/resources";
 import type { CloudInventory, ListedNovaServer, NamedCloudResource } from "./inventory";
 import { RESOURCE_MATCHERS } from "./match";
-import type { ResourceToImport, ExportedDeployment, ExportedResource } from "./state";
+import type { ResourceToImport } from "./state";
 
 /** The changes that bring the Pulumi state back in line with the cloud. */
 export interface StateRecoveryPlan {
@@ -28,7 +28,7 @@ export function createEmptyRecoveryPlan(): StateRecoveryPlan {
 export function reconcileStateWithCloud(
   deployment: ExportedDeployment,
   cloud: CloudInventory,
-  plannedCreates: readonly ExportedResource[] = [],
+  plannedCreates: readonly StateResource[] = [],
 ): StateRecoveryPlan {
   const decision = createEmptyRecoveryPlan();
   const { resources = [], pending_operations: pending = [] } = deployment;
@@ -57,10 +57,7 @@ export function reconcileStateWithCloud(
 }
 
 /** Finds resources that are in the state but not in the cloud. During a replacement, the state still has the old ID. */
-export function findMissingResources(
-  { resources = [] }: ExportedDeployment,
-  cloud: CloudInventory,
-): ExportedResource[] {
+export function findMissingResources({ resources = [] }: ExportedDeployment, cloud: CloudInventory): StateResource[] {
   return resources.filter(({ type, id, delete: isPendingDelete }) => {
     const ids = RESOURCE_MATCHERS[type]?.ids(cloud);
     return isPendingDelete !== true && ids !== undefined && id !== undefined && !ids.includes(id);

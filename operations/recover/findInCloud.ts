@@ -1,6 +1,7 @@
 import { reconcileStateWithCloud, type StateRecoveryPlan, createEmptyRecoveryPlan } from "./decide";
 import type { CloudInventory } from "./inventory";
-import { type ExportedDeployment, addImportedResourcesToState } from "./state";
+import { addImportedResourcesToState } from "./state";
+import type { ExportedDeployment } from "../../core/state/resources";
 
 /**
  * The maximum number of passes that import OpenStack resources into the Pulumi state. Each imported resource can

@@ -1,7 +1,7 @@
 import type { CloudSession } from "../../clients/openstack/session";
 import { assertStateMatchesCloud, reconcileStateWithCloud, describeRecoveryPlan } from "./decide";
 import { readInventory } from "./inventory";
-import type { ExportedDeployment } from "./state";
+import type { ExportedDeployment } from "../../core/state/resources";
 
 /**
  * Lists the Pulumi state corrections that {@link recoverStackState} must make before the next deployment, if any.

@@ -2,9 +2,15 @@ import { interruptSignal } from "../../clients/interruption";
 import type { Stack } from "../../clients/pulumi/stack";
 import { ADOPTED_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata";
 import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session";
-import { parseDeployedCluster } from "../../clients/pulumi/deployed";
+import { parseDeployedCluster, exportStackState } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
-import { REMOTE_COMMAND_TYPE, exportStackState, INSTANCE_TYPE, getUrnName } from "../../clients/pulumi/resources";
+import {
+  REMOTE_COMMAND_TYPE,
+  INSTANCE_TYPE,
+  getUrnName,
+  type ExportedDeployment,
+  type StateResource,
+} from "../../core/state/resources";
 import { acquireRecoveryLock } from "./recoveryLock";
 import { removeEmptyAttributesFiles } from "./backend";
 import {
@@ -19,7 +25,7 @@ import { checkLockHolder, parseStackLocks, describeStackLock } from "./lock";
 import { RESOURCE_MATCHERS } from "./match";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches";
 import { importCloudResourcesIntoState, MAX_RESOURCE_IMPORT_ROUNDS } from "./findInCloud";
-import { type ExportedDeployment, type ExportedResource, addImportedResourcesToState } from "./state";
+import { addImportedResourcesToState } from "./state";
 import { readSecretVersionsFromServers } from "./secretVersions";
 import { waitForServerBuilds, waitUntilServersDeleted, waitForPendingDeletes, waitForPendingVolumes } from "./wait";
 
@@ -247,12 +253,12 @@ async function createCloudProvider(stack: Stack): Promise<boolean> {
   return true;
 }
 
-async function previewResourcesToCreate(stack: Stack): Promise<ExportedResource[] | Error> {
+async function previewResourcesToCreate(stack: Stack): Promise<StateResource[] | Error> {
   try {
     const steps = await previewUp(stack, [], { ...stack.env, [RUN_ENV_VARIABLES.recoveryRun]: "1" });
     return steps
       .flatMap(({ op, newState }) =>
-        op.startsWith("create") && newState ? [withoutSecrets(newState as ExportedResource)] : [],
+        op.startsWith("create") && newState ? [withoutSecrets(newState as StateResource)] : [],
       )
       .filter(hasKnownInputs);
   } catch (error) {
@@ -265,12 +271,12 @@ async function previewResourcesToCreate(stack: Stack): Promise<ExportedResource[
  * Whether the preview resolved all inputs of a resource. The OpenStack provider cannot read a resource with unknown
  * inputs, so its dependencies are imported first.
  */
-function hasKnownInputs({ type, inputs }: ExportedResource): boolean {
+function hasKnownInputs({ type, inputs }: StateResource): boolean {
   return !(type in RESOURCE_MATCHERS) || !JSON.stringify(inputs).includes(PULUMI_UNKNOWN_VALUE);
 }
 
 /** Removes secret inputs, which a preview replaces with "[secret]". */
-function withoutSecrets({ inputs = {}, ...resource }: ExportedResource): ExportedResource {
+function withoutSecrets({ inputs = {}, ...resource }: StateResource): StateResource {
   return {
     ...resource,
     inputs: Object.fromEntries(Object.entries(inputs).filter(([, value]) => value !== "[secret]")),

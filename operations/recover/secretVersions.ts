@@ -1,5 +1,4 @@
-import type { Deployed, ActiveSecretVersions } from "../../core/diff/deployed";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/diff/logins";
+import type { Deployed, ActiveSecretVersions } from "../../core/state/deployed";
 import { withSecretVersions } from "../../core/diff/rootSecret";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import type { Fleet } from "../../clients/ssh/fleet";
@@ -18,9 +17,17 @@ import {
   type DeployedMachine,
   openSshToDeployedServers,
 } from "../../clients/pulumi/deployed";
-import { REMOTE_COMMAND_TYPE, getUrnName } from "../../clients/pulumi/resources";
-import type { ExportedDeployment, ExportedResource } from "./state";
-import { parseDeployedState } from "../../core/diff/parseState";
+import {
+  REMOTE_COMMAND_TYPE,
+  getUrnName,
+  type ExportedDeployment,
+  type StateResource,
+  CLUSTER_TYPE,
+  PROTECTION_TYPE,
+} from "../../core/state/resources";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login";
+import { readInput } from "../../core/state/StateIndex";
+import { withLogin } from "../../core/state/commandText";
 
 /*
  * A restored state may predate a secret rotation, so ha-cluster would use an SSH key that servers no longer accept.
@@ -41,7 +48,7 @@ export interface ServerSecretFiles {
 
 /** The logins and secret versions found on the servers, to be written to the state. */
 export interface DetectedSecretVersions {
-  /** The working SSH user and key version (see core/diff/logins.ts) by server ID, where the Pulumi state differs. */
+  /** The working SSH user and key version (see core/state/login.ts) by server ID, where the Pulumi state differs. */
   logins: Record<string, string>;
   versions: ActiveSecretVersions;
 }
@@ -63,18 +70,12 @@ export async function readSecretVersionsFromServers(
   const all = machinesOf(resources);
   const machines = all.machines.filter(({ name }) => all.sshAccess.ssh[name] !== undefined);
   if (machines.length === 0) return { lockedOut: false };
-  const deployedState = parseDeployedState(resources);
-  const loaded = validateAndPlan(
-    await readStackConfig(stack),
-    stack.options.name,
-    new Date(),
-    deployedLayout(deployedState),
-  );
+  const loaded = validateAndPlan(await readStackConfig(stack), stack.options.name, new Date(), deployedLayout(all));
   if (!loaded.plan) return { lockedOut: false };
 
-  const plan = withSecretVersions(loaded.plan, loaded.secrets, deployedState);
+  const plan = withSecretVersions(loaded.plan, loaded.secrets, all);
   const secrets = DerivedSecrets.of(loaded.secrets, plan);
-  const keys = listCandidateSecretVersions(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(
+  const keys = listCandidateSecretVersions(plan.secretVersions.sshKey, all.rollout.versions?.sshKey).slice(
     0,
     MAX_SSH_KEY_ATTEMPTS,
   );
@@ -106,7 +107,7 @@ export async function readSecretVersionsFromServers(
     log(
       `${[...refused].join(", ")}: SSH key versions ${keys.join(", ")} were all rejected. Set secretVersions.sshKey in the stack file to the version that the servers have, then rerun this command.`,
     );
-  const detected = detectSecretVersions(deployedState, plan, secrets, answers);
+  const detected = detectSecretVersions(all, plan, secrets, answers);
   if (!detected) return { lockedOut };
   const { sshKey, databasePassword, vrrpPassword } = detected.versions;
   log(
@@ -223,7 +224,7 @@ export function recordDetectedSecretVersions(
   { logins, versions }: DetectedSecretVersions,
 ): ExportedDeployment {
   const { resources = [] } = deployment;
-  const cluster = resources.find(({ type }) => type === "ha-cluster:index:Cluster");
+  const cluster = resources.find(({ type }) => type === CLUSTER_TYPE);
   const rolloutRecord = {
     number: 0,
     left: {},
@@ -231,14 +232,14 @@ export function recordDetectedSecretVersions(
     made: [],
     ...(cluster?.outputs?.["rollout"] as object | undefined),
   };
-  const updateResource = (each: ExportedResource): ExportedResource => {
+  const updateResource = (each: StateResource): StateResource => {
     if (each === cluster) return { ...each, outputs: { ...each.outputs, rollout: { ...rolloutRecord, versions } } };
-    if (each.type === "ha-cluster:index:Protection")
+    if (each.type === PROTECTION_TYPE)
       return { ...each, outputs: { ...each.outputs, rollout: rolloutRecord.number - 1 } };
     const login =
       each.type === REMOTE_COMMAND_TYPE ? logins[/^(.+)-scripts$/.exec(getUrnName(each.urn))?.[1] ?? ""] : undefined;
     if (login === undefined) return each;
-    const create = String(each.inputs?.["create"]).replace(/(?: # as \S+)?$/, ` # as ${login}`);
+    const create = withLogin(readInput(each, "create"), login);
     return { ...each, inputs: { ...each.inputs, create } };
   };
   return { ...deployment, resources: resources.map(updateResource) };

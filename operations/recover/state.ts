@@ -1,33 +1,17 @@
 import { createHash } from "node:crypto";
 import { INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata";
-import { unwrapSecrets, REMOTE_COMMAND_TYPE, INSTANCE_TYPE, wrapSecret } from "../../clients/pulumi/resources";
-
-/** A resource in the output of `pulumi stack export`. Secrets and unknown fields are passed through unchanged. */
-export interface ExportedResource {
-  urn: string;
-  type: string;
-  id?: string;
-  parent?: string;
-  provider?: string;
-  dependencies?: string[];
-  propertyDependencies?: Record<string, string[]>;
-  inputs?: Record<string, unknown>;
-  outputs?: Record<string, unknown>;
-  delete?: boolean;
-  initErrors?: string[];
-  pendingReplacement?: boolean;
-  [more: string]: unknown;
-}
-
-export interface ExportedDeployment {
-  resources?: ExportedResource[];
-  pending_operations?: { type: string; resource: ExportedResource }[];
-  [more: string]: unknown;
-}
+import {
+  unwrapSecrets,
+  REMOTE_COMMAND_TYPE,
+  INSTANCE_TYPE,
+  wrapSecret,
+  type StateResource,
+  type ExportedDeployment,
+} from "../../core/state/resources";
 
 export interface ResourceToImport {
   /** The resource to add to the state. */
-  resource: ExportedResource;
+  resource: StateResource;
   id: string;
   /** The obsolete ID in the state, which no longer exists in the cloud. */
   obsoleteId?: string;
@@ -42,7 +26,7 @@ export interface ResourceToImport {
 export function addImportedResourcesToState(
   deployment: ExportedDeployment,
   adopted: readonly ResourceToImport[],
-  planned: readonly ExportedResource[] = [],
+  planned: readonly StateResource[] = [],
 ): ExportedDeployment {
   const newIds = new Map(
     adopted.flatMap(({ id, obsoleteId }) => (obsoleteId === undefined ? [] : [[obsoleteId, id] as const])),
@@ -75,7 +59,7 @@ export function addImportedResourcesToState(
 }
 
 /** Lists a resource's ancestors, outermost first. */
-function listAncestors({ parent }: ExportedResource, planned: readonly ExportedResource[]): ExportedResource[] {
+function listAncestors({ parent }: StateResource, planned: readonly StateResource[]): StateResource[] {
   const found = planned.find(({ urn }) => urn === parent);
   return found === undefined ? [] : [...listAncestors(found, planned), found];
 }
@@ -84,7 +68,7 @@ function listAncestors({ parent }: ExportedResource, planned: readonly ExportedR
  * Inserts a resource directly after its dependencies, because its dependents may already be in the state and must
  * follow it.
  */
-function insertAfterDependencies(resources: ExportedResource[], entry: ExportedResource): void {
+function insertAfterDependencies(resources: StateResource[], entry: StateResource): void {
   const { parent, provider, dependencies = [] } = entry;
   const prerequisites = [parent, provider?.slice(0, provider.lastIndexOf("::")), ...dependencies];
   const position = Math.max(...prerequisites.map((urn) => resources.findLastIndex((each) => each.urn === urn)));
@@ -95,7 +79,7 @@ function insertAfterDependencies(resources: ExportedResource[], entry: ExportedR
  * Builds provisional outputs for an imported resource's first `pulumi refresh`. Without any outputs, the OpenStack
  * provider would treat the inputs as unknown too.
  */
-function deriveOutputsFromInputs({ type, inputs = {} }: ExportedResource): Record<string, unknown> {
+function deriveOutputsFromInputs({ type, inputs = {} }: StateResource): Record<string, unknown> {
   const known = removePulumiDefaultsKeys(inputs) as Record<string, unknown>;
   const { userData } = known;
   if (type !== INSTANCE_TYPE || userData === undefined) return known;
@@ -109,7 +93,7 @@ function deriveOutputsFromInputs({ type, inputs = {} }: ExportedResource): Recor
  * Replaces obsolete OpenStack IDs in a Pulumi resource. Remote Command resources keep the old server ID, because they
  * are not known to have run on the new server.
  */
-function withReplacedIds(resource: ExportedResource, newIds: ReadonlyMap<string, string>): ExportedResource {
+function withReplacedIds(resource: StateResource, newIds: ReadonlyMap<string, string>): StateResource {
   if (newIds.size === 0 || resource.type === REMOTE_COMMAND_TYPE) return resource;
   const { inputs, outputs } = resource;
   return {
@@ -138,7 +122,7 @@ function removePulumiDefaultsKeys(value: unknown): unknown {
 }
 
 /** Drops dependencies on resources that are not in the state, which Pulumi would reject. `pulumi up` restores them. */
-function withoutDanglingDependencies(resource: ExportedResource, known: ReadonlySet<string>): ExportedResource {
+function withoutDanglingDependencies(resource: StateResource, known: ReadonlySet<string>): StateResource {
   const { dependencies, propertyDependencies } = resource;
   const keepKnown = (urns: readonly string[]): string[] => urns.filter((urn) => known.has(urn));
   return {

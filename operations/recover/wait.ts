@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { interruptSignal } from "../../clients/interruption";
 import type { CloudSession } from "../../clients/openstack/session";
 import { type CloudInventory, readInventory, type ListedNovaServer } from "./inventory";
-import type { ExportedDeployment } from "./state";
+import type { ExportedDeployment } from "../../core/state/resources";
 
 type LineLogger = (line: string) => void;
 

@@ -19,7 +19,7 @@ import { checkStorageReplacement, summarizeStorageCluster } from "../verify/stor
 import type { ClusterObservations, VerifyResult } from "../verify/verify";
 import { datacenterOf } from "../../core/diff/checks/departures";
 import { isWriterBackend, getStoreNameOfServer } from "../../core/tiers/store/stores";
-import type { RunAuthor } from "../../core/diff/deployed";
+import type { RunAuthor } from "../../core/state/inventory";
 
 /** The SSH time limit for decommissioning a server. Slightly exceeds the 300 s limit of the script on the server. */
 const DECOMMISSION_TIMEOUT_SECONDS = 310;

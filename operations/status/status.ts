@@ -7,7 +7,6 @@ import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import { findStoreOfServer, isWriterBackend } from "../../core/tiers/store/stores";
 import { getCertificateExpiries } from "../verify/checks/certificates";
-import { parseDeployedFile } from "../verify/checks/network";
 import { getLastTestRestores } from "../verify/checks/testRestores";
 import { isMaster, type InspectedServer } from "../verify/checks/vrrp";
 import { inspectServers, type UnreachableServer } from "../verify/gather/machine";
@@ -16,6 +15,7 @@ import { formatDrbdState, readStorageSetting, summarizeStorageCluster } from "..
 import type { AlertStatus } from "../alerts/readAlerts";
 import { type ClusterServerStatus, listServerStatuses } from "./listServerStatuses";
 import { parseRecoveryGaps, type RecoveryGap } from "../backup/recoveryGaps";
+import { ServerFiles } from "../../core/state/ServerFiles";
 
 /** The output of `ha-cluster status --json`, documented in docs/status.md. */
 export interface ClusterStatus {
@@ -101,7 +101,7 @@ export function summarizeStatus(
   now: Date,
 ): ClusterStatus {
   const { inspections, unreachable, recordedWriter } = observations;
-  const vipLines = machines.flatMap((machine) => parseDeployedFile(machine, "/etc/ha-cluster/vips"));
+  const vips = machines.flatMap(({ files }) => new ServerFiles(files).vipAddresses);
   const reporter = chooseBalancerToQuery(inspections);
   const backends = reporter ? listBackends(reporter) : [];
   const findLook = (name: string): InspectedServer | undefined =>
@@ -113,7 +113,7 @@ export function summarizeStatus(
   return {
     servers: listServerStatuses(machines, inspections),
     ...(holder && { operation: { command: holder.command, who: holder.who, since: holder.since } }),
-    vips: [...new Set(vipLines.map(([, cidr]) => cidr!.split("/")[0]!))].map((address) => ({
+    vips: [...new Set(vips)].map((address) => ({
       address,
       ...(address in floatingIps && { floatingIp: floatingIps[address] }),
       holders: inspections.filter(({ facts }) => holdsVip(facts.addresses, address)).map(({ machine }) => machine.name),

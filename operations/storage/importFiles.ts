@@ -5,6 +5,7 @@ import type { Fleet } from "../../clients/ssh/fleet";
 import { quoteForShell } from "../../core/base/shell";
 import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../core/tiers/app/render/sharedFolders";
 import { formatRemoteShell, requireRsync, type RsyncResult, runRsync } from "./runRsync";
+import { ServerFiles } from "../../core/state/ServerFiles";
 
 const PROGRESS_INTERVAL_MS = 5000;
 const BLOCK_BYTES = 4096;
@@ -81,7 +82,7 @@ export async function importFiles(
 }
 
 function requireSharedFolder({ servers, folder }: FileImportTarget): string {
-  const shared = servers[0]?.files.find(({ path }) => path === SHARED_FOLDERS_FILE)?.text.match(/.+/g) ?? [];
+  const shared = new ServerFiles(servers[0]?.files ?? []).readList(SHARED_FOLDERS_FILE);
   const normalized = posix.normalize(`${folder}/`);
   if (shared.some((each) => normalized.startsWith(`${each}/`))) return normalized.slice(0, -1);
   throw new Error(

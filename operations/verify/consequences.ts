@@ -17,7 +17,7 @@ import {
   getResourceMachineId,
   getServerRoleFromUrn,
   getUrnType,
-} from "../../clients/pulumi/resources";
+} from "../../core/state/resources";
 
 /** The action that a `pulumi up` would take on one server, such as deleting, resizing or reconfiguring it. */
 export interface PlannedServerAction {

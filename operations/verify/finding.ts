@@ -1,4 +1,4 @@
-import type { DeploymentPart } from "../../clients/pulumi/pushedFiles";
+import type { DeploymentPart } from "../../core/state/pushedFiles";
 
 /** How `--repair` fixes a finding. A finding without a repair needs manual action. */
 export type RepairMethod =

@@ -9,7 +9,7 @@ import { openCloudSessionForStack } from "../../clients/openstack/session";
 import { type DeployedCluster, type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { previewUp } from "../../clients/pulumi/previewSteps";
 import { Neutron } from "../../clients/openstack/neutron";
-import { INSTANCE_TYPE, PORT_TYPE } from "../../clients/pulumi/resources";
+import { INSTANCE_TYPE, PORT_TYPE } from "../../core/state/resources";
 import { reattachPortsOfServers } from "./reattach";
 import type { VerifyResult } from "./verify";
 import { ROLES } from "../../core/plan/servers";

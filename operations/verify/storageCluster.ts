@@ -2,6 +2,7 @@ import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { STORAGE_SETTINGS_FILE } from "../../core/tiers/storage/storage";
 import type { InspectedServer } from "./checks/vrrp";
 import type { PacemakerStatus, StorageFacts } from "./gather/storageFacts";
+import { ServerFiles } from "../../core/state/ServerFiles";
 
 /** A storage server with its observed state, which is absent if the server could not be inspected. */
 export interface StorageNode extends Partial<StorageFacts> {
@@ -42,8 +43,7 @@ export function readStorageSetting(
   machines: readonly DeployedMachine[],
   key: "DATA_NODES" | "VIP",
 ): string | undefined {
-  const settings = machines.flatMap(({ files }) => files).find(({ path }) => path === STORAGE_SETTINGS_FILE);
-  return new RegExp(`^${key}=["']?([^"'\n]*)`, "m").exec(settings?.text ?? "")?.[1];
+  return new ServerFiles(machines.flatMap(({ files }) => files)).readSettings(STORAGE_SETTINGS_FILE)[key];
 }
 
 /** Returns the reason why `verify --repair` must not change the storage servers, or undefined if it may. */

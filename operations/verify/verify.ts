@@ -58,9 +58,14 @@ import {
   PULUMI_STATE_FINDING_SUBJECT,
 } from "./finding";
 import { openCloudSessionForStack } from "../../clients/openstack/session";
-import { type DeployedCluster, parseDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
+import {
+  type DeployedCluster,
+  parseDeployedCluster,
+  openSshToDeployedServers,
+  exportStackState,
+  parseStateResources,
+} from "../../clients/pulumi/deployed";
 import { readPendingChanges, type PreviewStep } from "../../clients/pulumi/previewSteps";
-import { exportStackState, parseStateResources } from "../../clients/pulumi/resources";
 import { inspectServers, type UnreachableServer } from "./gather/machine";
 import { Neutron, type NeutronPort, type NeutronSecurityGroupRule } from "../../clients/openstack/neutron";
 import { Nova, type NovaServer } from "../../clients/openstack/nova";

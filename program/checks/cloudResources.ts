@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { type Change, type CloudFacts, managedServers, type OperatorOverrides } from "../../core/diff/change";
 import { configKeyForImage, configKeyForServer } from "../../core/diff/checks/machines";
 import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
-import type { Deployed } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";

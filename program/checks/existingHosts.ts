@@ -1,5 +1,5 @@
 import { canRotateVrrpPassword } from "../../core/diff/checks/secrets";
-import type { Deployed } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import type { Secrets } from "../../core/config/spec";
@@ -102,7 +102,7 @@ function findTakeoverProblems(
     const config = hosts.find((host) => host.name === name)?.config;
     if (config === undefined) continue;
     if (!("error" in config)) readable.push({ name, config });
-    else if (deployed.bundles[id] === undefined)
+    else if (deployed.configs[id] === undefined)
       problems.push({
         path: `machines.loadBalancers.${datacenter}`,
         cause: `Cannot read the HAProxy and keepalived configuration of ${name} before the takeover: ${config.error}`,

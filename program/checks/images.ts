@@ -1,7 +1,7 @@
 import * as openstack from "@pulumi/openstack";
 import { type Change, serversToRepair } from "../../core/diff/change";
 import { configKeyForImage } from "../../core/diff/checks/machines";
-import type { Deployed, DeployedServer } from "../../core/diff/deployed";
+import type { Deployed, DeployedServer } from "../../core/state/deployed";
 import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
@@ -24,7 +24,7 @@ export async function findImageId(name: string): Promise<{ id?: string; why?: st
  * versions do not exist in a different release either. Images without release properties pass: at worst the new server
  * fails to join or to be configured, while the others keep serving.
  */
-export async function checkImageOsReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
+export async function checkImageOsReleases(plan: Plan, { configs }: Deployed, change: Change): Promise<Problem[]> {
   const { packages } = plan;
   const { created, recreatedUnfinished } = change;
   const replaced = [...change.replaced, ...serversToRepair(change)];
@@ -36,10 +36,9 @@ export async function checkImageOsReleases(plan: Plan, { bundles }: Deployed, ch
     ...replaced
       .filter(({ planned }) => planned.role === "load-balancer")
       .map((pair) => {
-        const deployedLines = (bundles[pair.planned.id] ?? "").split("\n");
         const pinned = packages
-          .map(({ name, version }) => `${name} ${version}`)
-          .filter((line) => deployedLines.includes(line));
+          .filter(({ name, version }) => configs[pair.planned.id]?.pinnedPackages[name] === version)
+          .map(({ name, version }) => `${name} ${version}`);
         return pinned.length > 0 ? checkPinnedPackageVersions(pair, pinned) : undefined;
       }),
   ]);

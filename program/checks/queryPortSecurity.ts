@@ -1,6 +1,6 @@
 import type { CloudSession } from "../../clients/openstack/session";
 import type { Problem } from "../../core/config/problems";
-import type { Deployed } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import type { Plan } from "../../core/plan/plan";
 
 /**

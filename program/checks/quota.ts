@@ -2,7 +2,7 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../../core/diff/change";
 import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/machines";
-import { type Deployed, vipPortName } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { internalSubnets } from "../../core/plan/addresses";
 import { listReservedVips } from "../../core/plan/addressPairs";
@@ -11,6 +11,7 @@ import type { Plan, PlannedServer } from "../../core/plan/plan";
 import { planServerGroups } from "../../core/plan/serverGroups";
 import type { CloudSession } from "../../clients/openstack/session";
 import { providerErrorMessage } from "../cloud/providerError";
+import { vipPortName } from "../../core/state/resources";
 
 /** The remaining amount and the limit of one quota. Both are `Infinity` if it is unlimited. */
 interface QuotaHeadroom {

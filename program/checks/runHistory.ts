@@ -1,5 +1,5 @@
 import { formatRunNote } from "../../core/diff/author";
-import type { RunAuthor, Deployed } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import { checkDowngrade, checkOverwrite } from "../../core/diff/checkOverwrite";
 import type { Problem } from "../../core/config/problems";
 import { readProjectFile } from "../../core/config/readStackFile";
@@ -13,6 +13,7 @@ import { RunNotes } from "../cloud/runNotes";
 import { isTiedToDatacenter } from "../../core/plan/servers";
 import { getProjectRoot } from "../getProjectRoot";
 import { logWarnings } from "../report";
+import type { RunAuthor } from "../../core/state/inventory";
 
 /** Who started this `pulumi up`, and the problems to report if it would overwrite a newer deployment. */
 export interface DeploymentHistoryCheck {

@@ -1,10 +1,11 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { type Deployed, vipPortName } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
 import type { MatchedServers } from "../../core/diff/matched";
+import { vipPortName } from "../../core/state/resources";
 
 export interface NewExternalAddress {
   path: string;

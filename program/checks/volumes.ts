@@ -5,7 +5,7 @@ import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import { type Change, serversToCreate } from "../../core/diff/change";
 import { configKeyForBootVolume } from "../../core/diff/checks/machines";
-import type { Deployed } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import type { Plan } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
 import { computeQuotaHeadroom, findExceededQuotas } from "./quota";

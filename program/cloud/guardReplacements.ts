@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { Cinder } from "../../clients/openstack/cinder";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
 import { canRegisterHooks } from "../../components/canRegisterHooks";
-import type { ServerResource } from "../../core/diff/deployed";
+import type { ServerResource } from "../../core/state/deployed";
 
 /**
  * Stops any replacement of these resources, whatever causes it. Pulumi has to create their successors first, and a hook

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import * as openstack from "@pulumi/openstack";
 import type { Change } from "../../core/diff/change";
 import { MOVE_VIA_UNUSED_ZONE_HINT, configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
-import type { Deployed } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/diff/zoneMoves";
 import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";

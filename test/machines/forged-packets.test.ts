@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { parseVrrpAdvertSettings } from "../../core/diff/adverts";
+import { getDeployedVrrpSettings } from "../../core/diff/adverts";
 import { until } from "../../clients/poll";
 import { Traffic } from "../../operations/traffic/traffic";
 import { SlowAppServer } from "./harness/app";
@@ -21,6 +21,7 @@ import type { Machine } from "./harness/machine";
 import { RENDERED_APP_ADDRESS, RENDERED_VIPS as VIPS, renderBalancerBundles } from "./harness/rendered";
 import { runSyncOrThrow, run } from "./harness/shell";
 import { Site } from "./harness/site";
+import { ServerConfig } from "../../core/state/ServerFiles";
 
 const GATEWAY = "2001:db8:40::94";
 
@@ -86,7 +87,7 @@ async function forgeVrrpAdverts(hops: number): Promise<Buffer[]> {
   const source = (files: string, name: string): string =>
     new RegExp(`vrrp_instance ${name} [^]*?unicast_src_ip (\\S+)`).exec(files)![1]!;
   return ["EXTERN", "EXTERN6"].flatMap((name) => {
-    const said = parseVrrpAdvertSettings(files1)[name]!;
+    const said = getDeployedVrrpSettings(new ServerConfig(files1))[name]!;
     const [one, two] = [source(files1, name), source(files2, name)];
     return [
       forgeVrrpAdvert(said, { to: macs[0]!, hops, source: two, destination: one }),

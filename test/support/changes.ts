@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeClusterChange } from "../../core/diff/change";
-import type { PendingOperation, StateResource } from "../../core/diff/deployed";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import { checkDiff } from "../../core/diff/checkDiff";
 import { withSecretVersions } from "../../core/diff/rootSecret";
@@ -10,7 +9,8 @@ import { formatProblems, type Problem } from "../../core/config/problems";
 import { createPlan } from "../../core/plan/plan";
 import { dualStack, type RawStack, specOf } from "./specs";
 import { stateOf } from "./state";
-import { parseDeployedState } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/state/parseState";
+import type { PendingOperation, StateResource } from "../../core/state/resources";
 
 export const SECRETS = { root: "fGh2-of-the-tests-9xQ7-32-long-Lm4P", certificateKeys: {} };
 /** Every secret that a cluster may need, on OpenStack or on existing hosts. */

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange, matchServers } from "../../core/diff/change";
-import { type StateResource, vipPortName } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
 import { createPlan } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { dualStack, specOf } from "./specs";
 import { stateOf } from "./state";
-import { parseDeployedState } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/state/parseState";
+import { type StateResource, vipPortName } from "../../core/state/resources";
 
 /*
  * A mock OpenStack cloud for the checks that run before any resource is created.

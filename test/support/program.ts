@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import type { PendingOperation, StateResource } from "../../core/diff/deployed";
 import { answerInvoke, session } from "./mockCloud";
 import { temporaryFolder } from "./folder";
 import type { RawStack } from "./specs";
+import type { PendingOperation, StateResource } from "../../core/state/resources";
 
 export interface Scenario {
   config: RawStack;

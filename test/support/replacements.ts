@@ -5,13 +5,13 @@ import {
   managedServers,
   NO_CLOUD_FACTS,
 } from "../../core/diff/change";
-import type { StateResource } from "../../core/diff/deployed";
 import { checkDiff } from "../../core/diff/checkDiff";
 import { createPlan } from "../../core/plan/plan";
 import { SECRETS } from "./changes";
 import { dualStack, type RawStack, specOf } from "./specs";
 import { stateOf } from "./state";
-import { parseDeployedState } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/state/parseState";
+import type { StateResource } from "../../core/state/resources";
 
 /** The IDs of all servers in the default dual-stack cluster. */
 export const ALL_SERVER_IDS = managedServers(createPlan(specOf(dualStack()))).map(({ id }) => id);

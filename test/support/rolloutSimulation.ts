@@ -1,21 +1,22 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../core/diff/change";
-import type { Deployed, StateResource } from "../../core/diff/deployed";
+import type { Deployed } from "../../core/state/deployed";
 import { isBackendTransitionDue, withTransitionalBackends } from "../../core/diff/backendTransition";
 import { renderLoadBalancerFiles } from "../../core/render/files";
-import { COMMAND_TYPE } from "../../core/diff/commands";
-import { fileInBundle, renderConfigTextByServer } from "../../core/diff/files";
+import { renderConfigTextByServer } from "../../core/diff/files";
 import { changesLoadBalancerAddresses, renderTemporaryBundle } from "../../core/diff/transitions";
-import { createRolloutRecord, type RolloutRecord } from "../../core/diff/rollout";
+import { createRolloutRecord } from "../../core/diff/rollout";
 import { checkDiff } from "../../core/diff/checkDiff";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
-import { bundleFiles } from "../../core/render/bundle";
+import { bundleFiles, fileInBundle } from "../../core/render/bundle";
 import { SECRETS } from "./changes";
 import { INITIAL_SETTINGS, renderForSettings, scriptInstallerFor, type RolloutSettings } from "./rolloutSettings";
 import { stateOf } from "./state";
 import { SAMPLES } from "./samples";
-import { parseDeployedState } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/state/parseState";
+import { type StateResource, REMOTE_COMMAND_TYPE } from "../../core/state/resources";
+import type { RolloutRecord } from "../../core/state/rolloutRecord";
 
 /** The inputs of a Pulumi Command. A change to any of them reruns the command. */
 interface CommandInputs {
@@ -116,9 +117,9 @@ export class SimulatedCluster {
     }
     const afterwards = (after: string | undefined): string => (after === undefined ? "" : ` # after: ${after}`);
     const push = (id: string, host?: string): void => {
-      const scripts = `sh${afterwards(change.preliminaryPushTriggers.scripts[id])} # as ${now.sshUser}`;
+      const scripts = `sh${afterwards(change.pushTriggers.scripts[id])} # as ${now.sshUser}`;
       steps.push({ name: `${id}-scripts`, id, host, command: { create: scripts, stdin: scriptInstallerFor(setting) } });
-      const config = `push${afterwards(change.pushTriggers[id])}`;
+      const config = `push${afterwards(change.pushTriggers.config[id])}`;
       steps.push({ name: `${id}-config`, id, host, command: { create: config, stdin: texts[id]! } });
     };
     const { backendTransition } = change;
@@ -324,8 +325,8 @@ function allowedAddresses(node: PlannedLoadBalancer): string[] {
 function commandResource(name: string, said: CommandInputs): StateResource {
   const triggers = [`id-of-${name.replace(/-[a-z]+$/, "")}`];
   return {
-    urn: `urn:pulumi:dev::ha-cluster::x$${COMMAND_TYPE}::${name}`,
-    type: COMMAND_TYPE,
+    urn: `urn:pulumi:dev::ha-cluster::x$${REMOTE_COMMAND_TYPE}::${name}`,
+    type: REMOTE_COMMAND_TYPE,
     inputs: { ...said, triggers },
   };
 }

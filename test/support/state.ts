@@ -1,9 +1,12 @@
-import type { StateResource } from "../../core/diff/deployed";
 import { managedServers } from "../../core/diff/change";
 import { renderConfigTextByServer } from "../../core/diff/files";
 import { internalSubnets } from "../../core/plan/addresses";
 import type { Plan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";
+import type { StateResource } from "../../core/state/resources";
+import { ServerConfig } from "../../core/state/ServerFiles";
+import type { Deployed } from "../../core/state/deployed";
+import { mapValues } from "../../core/base/records";
 
 const CLUSTER = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster";
 const COMPONENTS = {
@@ -84,4 +87,12 @@ export function stateOfHosts(plan: Plan): StateResource[] {
       inputs: { create: what === "scripts" ? "sh # as debian" : "push", ...(what === "config" && { stdin }) },
     })),
   );
+}
+
+export function toConfigs(bundles: Record<string, string>): Record<string, ServerConfig> {
+  return mapValues(bundles, (bundle) => new ServerConfig(bundle));
+}
+
+export function toBundles({ configs }: Pick<Deployed, "configs">): Record<string, string> {
+  return mapValues(configs, ({ bundle }) => bundle);
 }

@@ -1,6 +1,6 @@
 import { computeClusterChange } from "../../core/diff/change";
 import { renderConfigTextByServer } from "../../core/diff/files";
-import { parseDeployedState } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/state/parseState";
 import { summarizeDiff } from "../../core/diff/summarizeDiff";
 import { createPlan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";

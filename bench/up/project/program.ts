@@ -6,7 +6,7 @@ import { formatProblems } from "../../../core/config/problems";
 import { readPulumiConfig } from "../../../program/readPulumiConfig";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { validateAndPlan } from "../../../core/plan/load";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 const { plan, secrets, problems } = validateAndPlan(readPulumiConfig(), pulumi.getStack(), new Date());
 if (!plan) throw new pulumi.RunError(formatProblems(problems, "bench"));

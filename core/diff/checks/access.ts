@@ -1,10 +1,10 @@
 import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
-import type { Deployed } from "../deployed";
+import type { Deployed } from "../../state/deployed";
 
 /** Whether the stack has never created or configured a server. */
-export function isNewCluster({ publicKey, bundles }: Pick<Deployed, "publicKey" | "bundles">): boolean {
-  return publicKey === undefined && Object.keys(bundles).length === 0;
+export function isNewCluster({ publicKey, configs }: Pick<Deployed, "publicKey" | "configs">): boolean {
+  return publicKey === undefined && Object.keys(configs).length === 0;
 }
 
 /**

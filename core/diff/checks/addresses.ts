@@ -4,9 +4,8 @@ import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import { parseNetworkOrThrow } from "../../plan/addresses";
 import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
 import type { Change } from "../change";
-import type { Deployed } from "../deployed";
-import { parseVipsFromConfigFiles } from "../addressesInUse";
-import { listPossiblyDeployedConfigs } from "../pushedBundles";
+import type { Deployed } from "../../state/deployed";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 
 /**
  * Returns the stack file key to report when a load balancer's external IP address changes: the key of either the subnet
@@ -73,7 +72,7 @@ export function checkAddressConflicts(
       moved.some((each) => each.address === address) || kept.some(({ planned }) => planned.id === id),
   );
   const vips = balancers.flatMap(({ standing: current }) =>
-    listPossiblyDeployedConfigs(current, deployed).flatMap(parseVipsFromConfigFiles),
+    listPossiblyDeployedConfigs(current, deployed).flatMap(({ vipAddresses }) => vipAddresses),
   );
   return [
     ...checkNewVips(plan, owners),

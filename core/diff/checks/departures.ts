@@ -1,7 +1,7 @@
 import type { Problem } from "../../config/problems";
 import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import type { Change } from "../change";
-import type { Deployed, DeployedServer } from "../deployed";
+import type { Deployed, DeployedServer } from "../../state/deployed";
 import { isTiedToDatacenter, type Server } from "../../plan/servers";
 
 /**

@@ -4,8 +4,7 @@ import type { Plan } from "../../plan/plan";
 import { groupBy } from "../../plan/lint/report";
 import { datacenterOf } from "./departures";
 import type { Change } from "../change";
-import type { Deployed } from "../deployed";
-import { fileInBundle } from "../files";
+import type { Deployed } from "../../state/deployed";
 import { isStoreHaproxySection } from "../../tiers/store/stores";
 
 /** The name of HAProxy's database backend. This file skips that backend, because departures.ts checks its servers. */
@@ -28,14 +27,16 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, change: C
     });
   }
   const backends = plan.loadBalancers[0]?.haproxy.backends ?? [];
+  const deployedBackends = Object.values(deployed.configs).flatMap((config) => config.backends);
+  const configured = new Set(deployed.servers.filter(({ pushed }) => pushed).map(({ hostname }) => hostname));
+  const hasDeployedServer = (backend: string): boolean =>
+    deployedBackends.some(({ name, servers }) => name === backend && servers.some((each) => configured.has(each.name)));
   // Earlier versions gave some services a second backend for WebSockets.
-  const before = deployedBackendNames(deployed).filter(
-    (name) => !isStoreHaproxySection(name) && !name.endsWith("_websockets"),
-  );
+  const before = deployedBackends
+    .map(({ name }) => name)
+    .filter((name) => !isStoreHaproxySection(name) && !name.endsWith("_websockets"));
   // An HAProxy backend that this `pulumi up` removes. Its clients may be moving to a renamed backend.
-  const removedBackend = before.find(
-    (name) => hasDeployedServer(name, deployed) && !backends.some((each) => each.name === name),
-  );
+  const removedBackend = before.find((name) => hasDeployedServer(name) && !backends.some((each) => each.name === name));
   for (const { name, servers } of backends) {
     // Treat a new HAProxy backend as a rename if another backend is removed. Otherwise, a backend without deployed
     // servers has no clients to interrupt, so all its servers may be new.
@@ -46,7 +47,7 @@ export function checkServiceContinuity(plan: Plan, deployed: Deployed, change: C
       servers.some((each) => keptHostnames.has(each.name))
     )
       continue;
-    if (!renamed && !hasDeployedServer(name, deployed)) continue;
+    if (!renamed && !hasDeployedServer(name)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
     if (group && movedGroups.has(group.group)) continue;
     const removedGroups = deployed.bootstrappedGroups.filter(
@@ -88,27 +89,4 @@ function findMovedGroups(
       );
   }
   return moved;
-}
-
-function listBalancerConfigs(bundles: Deployed["bundles"]): string[] {
-  return Object.values(bundles).map((text) => fileInBundle(text, "/etc/haproxy/haproxy.cfg"));
-}
-
-/** The backend names in the deployed haproxy.cfg. */
-function deployedBackendNames({ bundles }: Deployed): string[] {
-  return [
-    ...new Set(
-      listBalancerConfigs(bundles).flatMap((text) => [...text.matchAll(/^backend (\S+)$/gm)].map(([, name]) => name!)),
-    ),
-  ];
-}
-
-/** Whether a backend in the deployed haproxy.cfg lists at least one server that exists and is fully configured. */
-function hasDeployedServer(backend: string, { bundles, servers }: Deployed): boolean {
-  const section = new RegExp(`^backend ${backend}\\n((?: .*\\n)*)`, "m");
-  const members = listBalancerConfigs(bundles).flatMap((text) => [
-    ...(section.exec(text)?.[1] ?? "").matchAll(/^ +server (\S+)/gm),
-  ]);
-  const pushed = new Set(servers.filter((each) => each.pushed).map(({ hostname }) => hostname));
-  return members.some(([, name]) => pushed.has(name!));
 }

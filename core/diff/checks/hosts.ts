@@ -1,33 +1,28 @@
 import { firstProblemPerPath, type Problem } from "../../config/problems";
 import { formatKeyPath } from "../../config/schema/messages";
+import type { Bind } from "../../plan/haproxy";
 import type { Plan, PlannedAppServer } from "../../plan/plan";
-import type { Deployed } from "../deployed";
-import { fileInBundle } from "../files";
+import type { Deployed } from "../../state/deployed";
 import { checkServerRuntimes } from "./identity";
-import { OWN_CONFIG_MARKER_PATH } from "../../base/ownConfig";
-
-const APP_ENV_FILE = "/etc/ha-cluster/app.env";
 
 /**
  * Refuses changes to the runtime, address, port or ID of an existing host that runs an application. The load balancers
  * would keep using the old address and port.
  */
-export function checkHostChanges({ appServers }: Plan, { bundles }: Deployed): Problem[] {
-  const listeners = new Map(Object.entries(bundles).map(([id, text]) => [id, parseListenAddress(text)]));
+export function checkHostChanges({ appServers }: Plan, { configs }: Deployed): Problem[] {
+  const listeners = new Map(Object.entries(configs).map(([id, config]) => [id, config.appEndpoints.listener]));
   const served = appServers.filter(({ id }) => listeners.get(id) !== undefined);
   return [
-    ...checkServerRuntimes(served, bundles),
+    ...checkServerRuntimes(served, configs),
     ...served.flatMap((node) => checkListenAddress(node, listeners.get(node.id)!)),
     ...appServers.filter((node) => !served.includes(node)).flatMap((node) => checkHostIdChange(node, listeners)),
   ];
 }
 
 /** Refuses to switch deployed load balancers between generated files and the operator's own files. */
-export function checkOwnConfigUnchanged({ loadBalancers }: Plan, { bundles }: Pick<Deployed, "bundles">): Problem[] {
+export function checkOwnConfigUnchanged({ loadBalancers }: Plan, { configs }: Pick<Deployed, "configs">): Problem[] {
   const isSwitching = loadBalancers.some(
-    ({ id, ownConfig }) =>
-      bundles[id] !== undefined &&
-      (fileInBundle(bundles[id], OWN_CONFIG_MARKER_PATH) === "") !== (ownConfig === undefined),
+    ({ id, ownConfig }) => configs[id]?.usesOwnConfig === (ownConfig === undefined),
   );
   if (!isSwitching) return [];
   return [
@@ -40,28 +35,17 @@ export function checkOwnConfigUnchanged({ loadBalancers }: Plan, { bundles }: Pi
 }
 
 /** Refuses HAProxy ports outside `ownConfig.ipv6Ports` when a host gets its IPv6 address or its first IPv6 VIP. */
-export function checkFirstIpv6Ports({ loadBalancers }: Plan, { bundles }: Pick<Deployed, "bundles">): Problem[] {
+export function checkFirstIpv6Ports({ loadBalancers }: Plan, { configs }: Pick<Deployed, "configs">): Problem[] {
+  const hasIpv6 = (all: readonly { address: string }[]): boolean => all.some(({ address }) => address.includes(":"));
   const problems = loadBalancers.flatMap(({ id, ownConfig, configureIpv6 }) => {
-    const hasIpv6In = (path: string) => /:\w*\/\d/.test(fileInBundle(bundles[id] ?? "", path));
-    if (!ownConfig || hasIpv6In("/etc/ha-cluster/vips")) return [];
-    const getsVip = ownConfig.vips.some(({ address }) => address.includes(":"));
-    return getsVip || (configureIpv6 && !hasIpv6In("/etc/ha-cluster/addresses")) ? ownConfig.unlistedPorts : [];
+    const { vips = [], addresses = [] } = configs[id] ?? {};
+    if (!ownConfig || hasIpv6(vips)) return [];
+    return hasIpv6(ownConfig.vips) || (configureIpv6 && !hasIpv6(addresses)) ? ownConfig.unlistedPorts : [];
   });
   return firstProblemPerPath(problems);
 }
 
-interface ListenAddress {
-  address: string;
-  port: string;
-}
-
-function parseListenAddress(text: string): ListenAddress | undefined {
-  const settings = fileInBundle(text, APP_ENV_FILE);
-  const [address, port] = ["ADDRESS", "PORT"].map((key) => new RegExp(`^LISTEN_${key}=(.+)$`, "m").exec(settings)?.[1]);
-  return address === undefined || port === undefined ? undefined : { address, port };
-}
-
-function checkListenAddress({ group, hostname, internal, port }: PlannedAppServer, previous: ListenAddress): Problem[] {
+function checkListenAddress({ group, hostname, internal, port }: PlannedAppServer, previous: Bind): Problem[] {
   return [
     ...(previous.address === internal
       ? []
@@ -72,7 +56,7 @@ function checkListenAddress({ group, hostname, internal, port }: PlannedAppServe
             hint: `remove ${hostname} from the group and run \`pulumi up\`, then add it with its new address`,
           },
         ]),
-    ...(previous.port === `${port}`
+    ...(previous.port === port
       ? []
       : [
           {
@@ -90,7 +74,7 @@ function checkListenAddress({ group, hostname, internal, port }: PlannedAppServe
  */
 function checkHostIdChange(
   { id, group, hostname, internal }: PlannedAppServer,
-  listeners: Map<string, ListenAddress | undefined>,
+  listeners: Map<string, Bind | undefined>,
 ): Problem[] {
   const [oldId] = [...listeners].find(([, place]) => place?.address === internal) ?? [];
   if (oldId === undefined) return [];

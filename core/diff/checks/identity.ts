@@ -5,12 +5,11 @@ import { parseNetworkOrThrow } from "../../plan/addresses";
 import type { Plan, PlannedAppServer } from "../../plan/plan";
 import { rootSecretFingerprintOf } from "../../plan/versions";
 import type { Change } from "../change";
-import type { Deployed } from "../deployed";
+import type { Deployed } from "../../state/deployed";
 import { DATABASE_ENGINES } from "../../tiers/database/engines";
-import { listPossiblyDeployedConfigs } from "../pushedBundles";
-import { fileInBundle } from "../files";
-import { formatSshUserAndKeyVersions } from "../logins";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import type { PlannedAndDeployedServer } from "../matched";
+import { formatSshUserAndKeyVersions } from "../../state/login";
 
 /* Checks for settings that cannot be changed after creation, such as names, addresses and keys. */
 
@@ -123,19 +122,17 @@ function lacksPlannedAddress(planned: string[], now: string[] | undefined): bool
 }
 
 /** Refuses a new runtime for a deployed group, because the group's release only works with the current runtime. */
-export function checkAppRuntimesUnchanged({ kept }: Change, { bundles }: Deployed): Problem[] {
+export function checkAppRuntimesUnchanged({ kept }: Change, { configs }: Deployed): Problem[] {
   return checkServerRuntimes(
     kept.flatMap(({ planned }) => (planned.role === "app-server" ? [planned] : [])),
-    bundles,
+    configs,
   );
 }
 
-/** @param bundles the configuration files that each server last received, by server ID */
-export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundles: Deployed["bundles"]): Problem[] {
+export function checkServerRuntimes(servers: readonly PlannedAppServer[], configs: Deployed["configs"]): Problem[] {
   const found = new Map<string, Problem>();
   for (const planned of servers) {
-    const unit = fileInBundle(bundles[planned.id] ?? "", "/etc/systemd/system/app.service");
-    const inUse = /^Description=Application \((.*)\)$/m.exec(unit)?.[1];
+    const inUse = configs[planned.id]?.appRuntime;
     if (inUse === undefined || inUse === planned.runtime) continue;
     found.set(planned.group, {
       path: formatKeyPath(["appServers", planned.group, "runtime"]),
@@ -151,11 +148,11 @@ export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundle
  * would start without the data.
  */
 export function checkDatabaseEngineUnchanged({ database }: Plan, deployed: Deployed): Problem[] {
-  const texts = deployed.servers.flatMap((each) =>
+  const configs = deployed.servers.flatMap((each) =>
     each.role === "database" ? listPossiblyDeployedConfigs(each, deployed) : [],
   );
   const inUse = Object.keys(DATABASE_ENGINES).find(
-    (name) => name !== database?.engine && texts.some((text) => fileInBundle(text, `/etc/ha-cluster/${name}`) !== ""),
+    (name) => name !== database?.engine && configs.some((config) => config.has(`/etc/ha-cluster/${name}`)),
   );
   if (inUse === undefined || !database) return [];
   return [

@@ -11,12 +11,12 @@ import type { Change } from "../change";
 import { isNewCluster } from "./access";
 import {
   pickOverridableVrrpSettings,
-  parseVrrpAdvertSettings,
+  getDeployedVrrpSettings,
   getPlannedVrrpSettings,
   type VrrpAdvertSettings,
 } from "../adverts";
-import type { Deployed } from "../deployed";
-import { listPossiblyDeployedConfigs } from "../pushedBundles";
+import type { Deployed } from "../../state/deployed";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import { findPasswordRotationTarget } from "../sshRoutes";
 
 /**
@@ -90,10 +90,10 @@ export function checkHostKeyRotation(
  */
 export function canRotateVrrpPassword({ loadBalancers }: Pick<Plan, "loadBalancers">, deployed: Deployed): boolean {
   const adverts = loadBalancers
-    .filter(({ id }) => deployed.bundles[id] !== undefined)
+    .filter(({ id }) => id in deployed.configs)
     .flatMap((node) => [
       getPlannedVrrpSettings(node.syncGroup),
-      ...listPossiblyDeployedConfigs({ id: node.id }, deployed).map(parseVrrpAdvertSettings),
+      ...listPossiblyDeployedConfigs(node, deployed).map(getDeployedVrrpSettings),
     ]);
   const [first] = adverts;
   return (

@@ -4,9 +4,8 @@ import type { Plan } from "../../plan/plan";
 import type { StoragePlan } from "../../plan/servers";
 import { SHARED_FOLDERS_FILE } from "../../tiers/app/render/sharedFolders";
 import type { Change } from "../change";
-import type { Deployed } from "../deployed";
-import { fileInBundle } from "../files";
-import { listPossiblyDeployedConfigs } from "../pushedBundles";
+import type { Deployed } from "../../state/deployed";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import { datacenterOf } from "./departures";
 
 /** Refuses changes that would lose the shared files, or cut off the applications that use them. */
@@ -34,7 +33,7 @@ export function* checkStorageChange(
 function* checkExportRemoval(deployed: Deployed, { kept }: Change): Generator<Problem> {
   for (const { planned, current } of kept) {
     if (planned.role !== "app-server" || planned.shared) continue;
-    if (listPossiblyDeployedConfigs(current, deployed).some((text) => fileInBundle(text, SHARED_FOLDERS_FILE) !== ""))
+    if (listPossiblyDeployedConfigs(current, deployed).some((config) => config.has(SHARED_FOLDERS_FILE)))
       yield {
         path: formatKeyPath(["appServers", planned.group, "shared"]),
         cause: "was removed, so the group would lose access to the storage while its application still uses it",

@@ -3,13 +3,12 @@ import { formatNameList } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
 import { getStoreNameOfServer, getStoreDefinition, storeEnvironmentVariableName } from "../../tiers/store/stores";
 import type { Change } from "../change";
-import type { Deployed } from "../deployed";
-import { listPossiblyDeployedConfigs } from "../pushedBundles";
+import type { Deployed } from "../../state/deployed";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import type { VendorSettings } from "../../tiers/store/vendor";
-import { changedFiles } from "../files";
-import { PINNED_PACKAGES_PATH } from "../../base/file";
-import { bundleFiles } from "../../render/bundle";
+import { bundleFiles, changedFiles } from "../../render/bundle";
 import { renderStoreConfigFiles } from "../../tiers/store/render/files";
+import { ServerConfig } from "../../state/ServerFiles";
 
 /**
  * Checks the removal of a whole data store. The removal requires `mayDelete`, and no application may still use the
@@ -29,7 +28,7 @@ export function checkStoreRemoval(
     .flatMap((name) => {
       const path = `stores.${name}`;
       const users = deployed.servers.filter((each) =>
-        listPossiblyDeployedConfigs(each, deployed).some((text) => appConfigUsesDataStore(name, text)),
+        listPossiblyDeployedConfigs(each, deployed).some((config) => appConfigUsesDataStore(name, config)),
       );
       if (users.length > 0)
         return {
@@ -50,9 +49,12 @@ export function checkStoreRemoval(
  * Whether an application server's configuration files point to this data store. The store's host variable must be the
  * internal VIP, because a user-defined variable of the same name may point elsewhere.
  */
-function appConfigUsesDataStore(name: string, bundle: string): boolean {
-  const [, vip] = /^DATABASE_HOST=(.+)$/m.exec(bundle) ?? [];
-  return vip !== undefined && bundle.includes(`\n${storeEnvironmentVariableName(name, "HOST")}="${vip}"\n`);
+function appConfigUsesDataStore(name: string, config: ServerConfig): boolean {
+  const vip = config.appEndpoints.database?.address;
+  return (
+    vip !== undefined &&
+    config.readSettings("/etc/ha-cluster/environment")[storeEnvironmentVariableName(name, "HOST")] === vip
+  );
 }
 
 /**
@@ -102,13 +104,12 @@ export function checkStoresCanRotatePasswords(
  * Refuses an older software version for a data store. This includes recreated servers, which could neither join newer
  * peers nor load their data.
  */
-export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
+export function checkStoreDowngrades({ stores }: Plan, { servers, configs }: Deployed): Problem[] {
   return stores.flatMap(({ store, settings }) => {
     const { vendorAptRepository: vendor, title } = getStoreDefinition(store);
     if (vendor?.forbidsDowngrade !== true) return [];
-    const pushed = new RegExp(`^==> ${PINNED_PACKAGES_PATH} .*\\n${vendor.package} (.+)$`, "m");
     const { version } = settings as VendorSettings;
-    const newest = [version, ...servers.flatMap(({ id }) => pushed.exec(bundles[id] ?? "")?.[1] ?? [])]
+    const newest = [version, ...servers.flatMap(({ id }) => configs[id]?.pinnedPackages[vendor.package] ?? [])]
       .sort(new Intl.Collator("en", { numeric: true }).compare)
       .at(-1)!;
     if (newest === version) return [];
@@ -124,12 +125,12 @@ export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Dep
  * Refuses to restart a data store while servers join or leave it. A server restarts only while all peers are healthy,
  * and new or decommissioned peers are not.
  */
-export function checkStoreRestarts({ kept }: Change, { bundles }: Deployed): Problem[] {
+export function checkStoreRestarts({ kept }: Change, { configs }: Deployed): Problem[] {
   return kept.flatMap(({ planned }) => {
     if (planned.role !== "store") return [];
-    const pushed = bundles[planned.id] ?? "";
-    if (pushed.includes(`\nPEERS="${planned.peers.join(" ")}"\n`)) return [];
-    const changed = changedFiles(pushed, bundleFiles(renderStoreConfigFiles(planned)));
+    const pushed = configs[planned.id]!;
+    if (pushed.findSetting("PEERS") === planned.peers.join(" ")) return [];
+    const changed = changedFiles(pushed.bundle, bundleFiles(renderStoreConfigFiles(planned)));
     if (!renderStoreConfigFiles(planned).some(({ path }) => changed.includes(path))) return [];
     return {
       path: `stores.${planned.store}`,

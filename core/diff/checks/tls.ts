@@ -5,16 +5,15 @@ import type { Plan } from "../../plan/plan";
 import {
   isTlsLevelAtLeast,
   DATABASE_TLS_LEVELS,
-  parseDatabaseTlsLevel,
   getDatabaseTlsLevel,
   type DatabaseTlsLevel,
 } from "../../tiers/database/tls";
 import type { Change } from "../change";
-import type { Deployed } from "../deployed";
-import { fileInBundle } from "../files";
-import { listPossiblyDeployedConfigs } from "../pushedBundles";
+import type { Deployed } from "../../state/deployed";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import type { PlannedAndDeployedServer } from "../matched";
 import { WITNESS_SETTINGS_FILE } from "../../tiers/database/cluster";
+import { APP_ENV_FILE, ServerConfig } from "../../state/ServerFiles";
 
 /**
  * Refuses TLS changes that would leave databases or applications unable to communicate at any point of a run, including
@@ -96,20 +95,17 @@ export function describeTlsChange(plan: Plan, deployed: Deployed): string[] {
 /** The TLS modes that servers may currently use, except for the planned one. */
 function findOtherTlsModes({ database }: Plan, deployed: Deployed): DatabaseTlsLevel[] {
   const cluster = database!;
-  const filesOf = (role: string, path: string): string[] =>
+  const configsWith = (path: string): ServerConfig[] =>
     deployed.servers
-      .filter((server) => server.role === role)
-      .flatMap((server) => listPossiblyDeployedConfigs(server, deployed).map((text) => fileInBundle(text, path)))
-      .filter((text) => text !== "");
-  const nodeModes = [
-    ...filesOf("database", `/etc/ha-cluster/${cluster.engine}`),
-    ...filesOf("witness", WITNESS_SETTINGS_FILE),
-  ].map(parseDatabaseTlsLevel);
+      .flatMap((server) => listPossiblyDeployedConfigs(server, deployed))
+      .filter((each) => each.has(path));
+  const members = [`/etc/ha-cluster/${cluster.engine}`, WITNESS_SETTINGS_FILE].flatMap(configsWith);
+  const nodeModes = members.map(({ databaseTlsLevel }) => databaseTlsLevel);
   // An application server's files show only whether it has a CA file, which means `database.tls` is `used` or
   // `required`.
   const expectsCaFile = isTlsLevelAtLeast(cluster, "used");
-  const hasOutdatedApp = filesOf("app-server", "/etc/ha-cluster/app.env").some(
-    (text) => /^DATABASE_CA_FILE=/m.test(text) !== expectsCaFile,
+  const hasOutdatedApp = configsWith(APP_ENV_FILE).some(
+    (config) => "DATABASE_CA_FILE" in config.readSettings(APP_ENV_FILE) !== expectsCaFile,
   );
   const appModes: DatabaseTlsLevel[] = hasOutdatedApp ? [expectsCaFile ? "offered" : "used"] : [];
   return [...nodeModes, ...appModes].filter((step) => step !== getDatabaseTlsLevel(cluster));

@@ -1,23 +1,24 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Problem } from "../../config/problems";
 import { ACME_CERTIFICATES_FILE } from "../../render/acme";
 import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import { certificatePath } from "../../plan/haproxy";
 import type { Plan } from "../../plan/plan";
 import type { RolloutOverrides } from "../../plan/transition";
-import { renderVips } from "../../render/network";
+import { listVips } from "../../render/network";
 import {
   type VrrpSettingsByInstance,
-  parseVrrpAdvertSettings,
+  getDeployedVrrpSettings,
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
 } from "../adverts";
 import type { Change } from "../change";
 import { formatEndpoint, plannedReadEndpoint } from "../database";
-import type { Deployed } from "../deployed";
-import { fileInBundle } from "../files";
+import type { Deployed } from "../../state/deployed";
 import { changesLoadBalancerAddresses } from "../transitions";
-import { listPossiblyDeployedConfigs } from "../pushedBundles";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import { configKeyForAddressChange } from "./addresses";
+import { ServerConfig } from "../../state/ServerFiles";
 
 /**
  * Refuses a VRRP change if an interrupted `pulumi up` left the load balancers with different VRRP settings, and no
@@ -26,7 +27,7 @@ import { configKeyForAddressChange } from "./addresses";
 export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
   const found = kept
     .filter(({ planned }) => planned.role === "load-balancer")
-    .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed).map(parseVrrpAdvertSettings));
+    .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed).map(getDeployedVrrpSettings));
   if (plan.loadBalancers.every(({ syncGroup }) => findCompatibleVrrpSettings(found, getPlannedVrrpSettings(syncGroup))))
     return [];
   return [
@@ -48,7 +49,7 @@ export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[
   const wouldLoseContact = plan.loadBalancers.some(({ id, syncGroup }) => {
     const wanted = fingerprints(getPlannedVrrpSettings(syncGroup));
     return listPossiblyDeployedConfigs({ id }, deployed)
-      .map((text) => fingerprints(parseVrrpAdvertSettings(text)))
+      .map((text) => fingerprints(getDeployedVrrpSettings(text)))
       .some((now) => now.length > 0 && !now.some((each) => wanted.includes(each)));
   });
   if (!wouldLoseContact) return [];
@@ -69,7 +70,7 @@ export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[
  */
 export function checkTwoStepRolloutPrerequisites(
   plan: Plan,
-  { bundles, rollout }: Deployed,
+  { configs, rollout }: Deployed,
   { kept, unfinished, transitions }: Change,
 ): Problem[] {
   const due = kept.filter(({ planned: { id, role } }) => role === "load-balancer" && transitions[id]?.isDue === true);
@@ -87,7 +88,7 @@ export function checkTwoStepRolloutPrerequisites(
   const additions = [
     ...new Set(
       due.flatMap(({ planned: { id } }) =>
-        listUndeployedIpsAndCertificates(plan, id, bundles[id] ?? "", changesLoadBalancerAddresses(transitions[id])),
+        listUndeployedIpsAndCertificates(plan, id, configs[id]!, changesLoadBalancerAddresses(transitions[id])),
       ),
     ),
   ].sort();
@@ -124,30 +125,26 @@ export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem
  *
  * @param allowed whether the ports already allow the new external addresses
  */
-function listUndeployedIpsAndCertificates(plan: Plan, id: string, bundle: string, allowed: boolean): string[] {
+function listUndeployedIpsAndCertificates(plan: Plan, id: string, config: ServerConfig, allowed: boolean): string[] {
   const node = plan.loadBalancers.find((each) => each.id === id)!;
-  const vips = new Set(fileInBundle(bundle, "/etc/ha-cluster/vips").split("\n"));
-  const addresses = fileInBundle(bundle, "/etc/ha-cluster/addresses");
-  const haproxy = fileInBundle(bundle, "/etc/haproxy/haproxy.cfg");
+  const served = config.tlsListeners.flatMap(({ certificates }) => certificates);
   const { ipv6 } = node.external;
   const used = node.haproxy.frontends.flatMap(({ binds }) =>
     binds.flatMap(({ certificate, otherCertificates = [] }) => [certificate, ...otherCertificates]),
   );
   return [
-    ...renderVips(node)
-      .split("\n")
-      .filter((line) => line !== "" && !vips.has(line))
-      .map((line) => line.replace(/^\S+ (\S+)\/\d+$/, "$1"))
+    ...listVips(node)
+      .filter((vip) => !config.vips.some((each) => isDeepStrictEqual(each, vip)))
+      .map(({ address }) => address)
       .filter((address) => address !== plan.internal.vip && !allowed),
-    ...(ipv6 !== undefined && !/^\S+ \S*:\S*\/\d+ /m.test(addresses) && !allowed ? ["external.ipv6"] : []),
+    ...(ipv6 !== undefined && !config.addresses.some(({ address }) => address.includes(":")) && !allowed
+      ? ["external.ipv6"]
+      : []),
     ...plan.certificates
-      .filter(({ name }) => used.includes(certificatePath(name)))
-      .filter(({ name }) => !haproxy.includes(` crt ${certificatePath(name)} `))
-      // The certificate may also be listed in a crt-list file.
-      .filter(({ name }) => !bundle.includes(`\n${certificatePath(name)}\n`))
+      .filter(({ name }) => used.includes(certificatePath(name)) && !served.includes(certificatePath(name)))
       .map(({ name }) => formatKeyPath(["certificates", name])),
     // The first ACME certificate needs the account key, which is uploaded with the secrets.
-    ...(bundle.includes(ACME_CERTIFICATES_FILE) ? [] : (plan.acmeCertificates ?? [])).map(({ name }) =>
+    ...(config.has(ACME_CERTIFICATES_FILE) ? [] : (plan.acmeCertificates ?? [])).map(({ name }) =>
       formatKeyPath(["certificates", name, "acme"]),
     ),
   ];

@@ -61,25 +61,3 @@ export function planReleaseSwitch(wanted: string, all: readonly ServerReleases[]
   if (others.length > 0) return `${wanted} is not the same release on all servers; specify the release by name`;
   return { release, servers, missingOn: all.filter((each) => !servers.includes(each)) };
 }
-
-/**
- * Returns GROUP from an application server's id, GROUP-DATACENTER-NUMBER. Group and datacenter names may contain
- * hyphens.
- */
-export function getAppGroupName({ id, files }: { id: string; files: readonly { text: string }[] }): string {
-  const pushedText = files.map(({ text }) => text).join("\n");
-  const host = getExistingHostAppGroup(id, pushedText);
-  if (host !== undefined) return host;
-  const [, datacenter = ""] = /^DATACENTER=(.+)$/m.exec(pushedText) ?? [];
-  return id.replace(/-\d+$/, "").replace(new RegExp(`-${datacenter}$`), "");
-}
-
-/**
- * Returns GROUP from the id of an existing application host, GROUP-HOSTNAME. Returns undefined for a cloud server.
- *
- * @param pushedText the text of the files that were pushed to the server
- */
-export function getExistingHostAppGroup(id: string, pushedText: string): string | undefined {
-  const [, name] = /^SERVER_NAME=(.+)$/m.exec(pushedText) ?? [];
-  return name !== undefined && id.endsWith(`-${name}`) ? id.slice(0, -name.length - 1) : undefined;
-}

@@ -44,8 +44,3 @@ export function getDatabaseTlsLevel({ settings }: Pick<DatabaseCluster, "setting
 export function isTlsLevelAtLeast(cluster: Pick<DatabaseCluster, "settings">, step: DatabaseTlsLevel): boolean {
   return DATABASE_TLS_LEVELS.indexOf(getDatabaseTlsLevel(cluster)) >= DATABASE_TLS_LEVELS.indexOf(step);
 }
-
-/** Reads a node's `database.tls` value from the `TLS=` line in its configuration files. */
-export function parseDatabaseTlsLevel(text: string): DatabaseTlsLevel {
-  return (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as DatabaseTlsLevel;
-}

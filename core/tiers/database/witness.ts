@@ -20,8 +20,10 @@ export function renderWitnessFiles(cluster: DatabaseCluster): ConfigFile[] {
  * Returns the quorum witness daemon that a server's configuration files define, or undefined if the server is not a
  * witness.
  */
-export function detectWitnessDaemon(files: readonly { path: string; text: string }[]): Daemon | undefined {
-  const service = /^SERVICE=(.+)$/m.exec(files.find(({ path }) => path === WITNESS_SETTINGS_FILE)?.text ?? "")?.[1];
+export function detectWitnessDaemon(files: {
+  readSettings(path: string): Partial<Record<string, string>>;
+}): Daemon | undefined {
+  const service = files.readSettings(WITNESS_SETTINGS_FILE)["SERVICE"];
   if (service === undefined) return undefined;
   return {
     unit: `${service}.service`,

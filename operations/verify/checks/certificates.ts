@@ -9,7 +9,7 @@ import {
 } from "../../../core/plan/lint/chain";
 import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
+import type { PushedFile } from "../../../core/state/pushedFiles";
 import { getAcmeExpiries } from "./acme";
 import type { InspectedServer } from "./vrrp";
 

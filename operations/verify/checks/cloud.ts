@@ -3,7 +3,9 @@ import type { DeployedCluster } from "../../../clients/pulumi/deployed";
 import type { PreviewStep } from "../../../clients/pulumi/previewSteps";
 import type { NeutronSecurityGroupRule } from "../../../clients/openstack/neutron";
 import { CAPACITY_PROBE_METADATA_KEY, type NovaServer } from "../../../clients/openstack/nova";
-import { REMOTE_COMMAND_TYPE, COPY_TO_REMOTE_TYPE, getUrnName, getUrnType } from "../../../clients/pulumi/resources";
+import { REMOTE_COMMAND_TYPE, COPY_TO_REMOTE_TYPE, getUrnName, getUrnType } from "../../../core/state/resources";
+import { readInput } from "../../../core/state/StateIndex";
+import { withTrigger } from "../../../core/state/commandText";
 
 /**
  * The Pulumi type of the Nova key pair that earlier releases created. The drift check skips the key pair, because only
@@ -158,12 +160,10 @@ export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
 
 /**
  * Whether a Pulumi preview step only redeploys unchanged files. In that case, its shell command differs only in the `#
- * after:` comment that forces a rerun (see core/diff/pushTriggers.ts).
+ * after:` comment that forces a rerun (see core/state/pushTriggers.ts).
  */
 function isUnchangedRedeploy({ urn, diffReasons = [], oldState, newState }: PreviewStep): boolean {
-  const [before, after] = [oldState, newState].map((state) =>
-    String(state?.inputs?.["create"]).replace(/ # after: .*?(?= # as \S+$|$)/, ""),
-  );
+  const [before, after] = [oldState, newState].map((state) => withTrigger(readInput(state, "create"), undefined));
   return (
     getUrnType(urn) === REMOTE_COMMAND_TYPE &&
     diffReasons.length > 0 &&

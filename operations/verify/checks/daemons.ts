@@ -9,7 +9,7 @@ import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts, SystemdUnitStatus } from "../gather/facts";
-import { FIREWALL_FILE, isManagedFile } from "./network";
+import { isManagedFile } from "./network";
 import { findStoreOfServer } from "../../../core/tiers/store/stores";
 import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
@@ -17,6 +17,7 @@ import { PROXY_UNIT } from "../../../core/tiers/app/proxy/proxyFiles";
 import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage";
 import { ACCESS_LOG_SERVICE } from "../../../core/plan/accessLog";
 import { MONITORING_UNITS } from "../../../core/tiers/monitoring/monitoring";
+import { FIREWALL_FILE, ServerFiles } from "../../../core/state/ServerFiles";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
@@ -125,7 +126,7 @@ export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "r
   const roleDaemons =
     role === "app-server"
       ? [getApplicationDaemon(files)]
-      : (tier?.daemons ?? [detectWitnessDaemon(files) ?? []].flat());
+      : (tier?.daemons ?? [detectWitnessDaemon(new ServerFiles(files)) ?? []].flat());
   return [...roleDaemons, ...DAEMONS_BY_ROLE[role], ...optionalDaemons];
 }
 

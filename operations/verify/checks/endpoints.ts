@@ -4,6 +4,7 @@ import type { Finding } from "../finding";
 import type { DeployedCluster } from "../../../clients/pulumi/deployed";
 import { type UrlProbeResult, lacksLocalRoute } from "../gather/endpoints";
 import { listCertificateFiles } from "./certificates";
+import { ServerFiles } from "../../../core/state/ServerFiles";
 
 /** Checks that every URL responds and serves the deployed certificate. */
 export function checkUrlResponses(answers: readonly UrlProbeResult[], cluster: DeployedCluster): Finding[] {
@@ -63,9 +64,7 @@ export function findCertificateForUrl(
   const privateAddress = Object.keys(floatingIps).find((address) => floatingIps[address] === hostname);
   const bind = `${privateAddress ?? hostname.replace(/^\[|\]$/g, "")}:${port || "443"}`;
   for (const { files } of machines) {
-    const config = files.find(({ path }) => path === "/etc/haproxy/haproxy.cfg")?.text ?? "";
-    const line = config.split("\n").find((each) => each.trim().startsWith(`bind ${bind} `));
-    const path = / crt (\S+)/.exec(line ?? "")?.[1];
+    const path = new ServerFiles(files).tlsListeners.find(({ endpoint }) => endpoint === bind)?.certificates[0];
     const file = listCertificateFiles(machines).find((each) => each.path === path);
     if (file) return parseCertificates(file.text)[0];
   }

@@ -3,7 +3,7 @@ import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { FileFacts, MachineFacts } from "../gather/facts";
-import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
+import type { PushedFile } from "../../../core/state/pushedFiles";
 import { OWN_FILE_PATH_PATTERN } from "../../../core/base/ownConfig";
 import { usesOwnConfig } from "./network";
 

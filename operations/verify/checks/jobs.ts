@@ -1,6 +1,6 @@
-import { getAppGroupName } from "../../../core/tiers/app/runningRelease";
 import type { Finding } from "../finding";
 import type { InspectedServer } from "./vrrp";
+import { getAppGroupName } from "../../../core/state/ServerFiles";
 
 /** Reports each scheduled job whose last run failed, whichever server of the group ran it. */
 export function checkLastJobRuns(servers: readonly InspectedServer[]): Finding[] {

@@ -3,12 +3,9 @@ import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
 import { OWN_CONFIG_MARKER_PATH } from "../../../core/base/ownConfig";
+import { FIREWALL_FILE, SYSCTL_FILE, ServerFiles } from "../../../core/state/ServerFiles";
 
-const ADDRESSES_FILE = "/etc/ha-cluster/addresses";
-const LISTENERS_FILE = "/etc/ha-cluster/listeners";
-const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
 const RELAY_FILE = "/etc/ha-cluster/relay";
-export const FIREWALL_FILE = "/etc/nftables.conf";
 
 /** The settings of relay.sh. With any other value, open IPv4 connections hang after a planned handover. */
 const RELAY_SYSCTLS = ["all", "ha-relay"].map((device) => [`net.ipv4.conf.${device}.rp_filter`, "0"] as const);
@@ -26,22 +23,10 @@ export function usesOwnConfig(machine: DeployedMachine): boolean {
   return isManagedFile(machine, OWN_CONFIG_MARKER_PATH);
 }
 
-/** Splits each line of a deployed file into its space-separated fields. */
-export function parseDeployedFile(machine: DeployedMachine, path: string): string[][] {
-  const text = machine.files.find((file) => file.path === path)?.text ?? "";
-  return text
-    .split("\n")
-    .filter((line) => line !== "")
-    .map((line) => line.split(" "));
-}
-
 /** Returns the deployed sysctl values by name. A name may contain wildcards. */
 export function getDeployedSysctls(machine: DeployedMachine): Map<string, string> {
-  const settings = parseDeployedFile(machine, SYSCTL_FILE).filter(([, equals]) => equals === "=");
-  return new Map([
-    ...settings.map(([name, , value]) => [name!, value!] as const),
-    ...(isManagedFile(machine, RELAY_FILE) ? RELAY_SYSCTLS : []),
-  ]);
+  const files = new ServerFiles(machine.files);
+  return new Map([...files.sysctls, ...(files.has(RELAY_FILE) ? RELAY_SYSCTLS : [])]);
 }
 
 /** Checks the addresses, default routes and sysctls that are in effect in the kernel. */
@@ -49,9 +34,10 @@ export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Fin
   const createFinding = (what: string, expected: string, found: string): Finding =>
     createRedeployFinding("config", { check: "network", where: machine.name, what, expected, found });
   const findings: Finding[] = [];
-  for (const [device, address, gateway] of parseDeployedFile(machine, ADDRESSES_FILE)) {
-    if (!facts.addresses.has(`${device} ${address}`)) findings.push(createFinding(address!, `on ${device}`, "missing"));
-    if (gateway !== "-" && !facts.routes.has(`${device} ${gateway}`)) {
+  for (const { device, gateway, ...own } of new ServerFiles(machine.files).addresses) {
+    const address = `${own.address}/${own.prefixLength}`;
+    if (!facts.addresses.has(`${device} ${address}`)) findings.push(createFinding(address, `on ${device}`, "missing"));
+    if (gateway !== undefined && !facts.routes.has(`${device} ${gateway}`)) {
       findings.push(createFinding("default route", `via ${gateway} on ${device}`, "missing"));
     }
   }
@@ -123,9 +109,7 @@ function summarizeLines(lines: readonly string[]): string {
 
 /** Checks that HAProxy listens on exactly the planned endpoints, even on a load balancer that holds no VIP. */
 export function checkHaproxyListeners(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const expected = parseDeployedFile(machine, LISTENERS_FILE).map(([address, port]) =>
-    formatEndpoint({ address: address!, port: Number(port) }),
-  );
+  const expected = new ServerFiles(machine.files).listeners.map(formatEndpoint);
   const findings: Finding[] = [];
   const finding = (what: string, wanted: string, found: string): Finding =>
     createRedeployFinding("config", { check: "listeners", where: machine.name, what, expected: wanted, found });

@@ -2,7 +2,7 @@ import { type Finding, REPAIR_COMMAND } from "../finding";
 import type { DeployedMachine, DeployedPort } from "../../../clients/pulumi/deployed";
 import { type PreviewStep } from "../../../clients/pulumi/previewSteps";
 import type { NeutronPort } from "../../../clients/openstack/neutron";
-import { getResourceMachineId, PORT_TYPE, getUrnType } from "../../../clients/pulumi/resources";
+import { getResourceMachineId, PORT_TYPE, getUrnType } from "../../../core/state/resources";
 
 /** Reports Neutron ports that are missing, replaced, detached or absent from the Pulumi state. */
 export function checkNeutronPorts(machines: readonly DeployedMachine[], ports: readonly NeutronPort[]): Finding[] {

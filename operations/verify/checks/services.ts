@@ -7,6 +7,7 @@ import type { MachineFacts } from "../gather/facts";
 import { checkUnreplicatedTables } from "./unreplicatedTables";
 import type { InspectedServer } from "./vrrp";
 import { isWriterBackend } from "../../../core/tiers/store/stores";
+import { ServerFiles } from "../../../core/state/ServerFiles";
 
 /**
  * Checks that HAProxy on this load balancer reports every backend server as UP.
@@ -101,7 +102,10 @@ export function checkDatabases(inspectedServers: readonly InspectedServer[], abs
 
 function checkDatabaseNode(
   where: string,
-  { engine: { title, parseStatus: read, ports }, facts }: { engine: DatabaseEngine; facts: { text: string } },
+  {
+    engine: { title, parseStatus: read, ports },
+    facts,
+  }: { engine: DatabaseEngine; facts: { path: string; text: string } },
   status: ReadonlyMap<string, string>,
   absent: number,
 ): Finding[] {
@@ -112,7 +116,7 @@ function checkDatabaseNode(
   ];
   if (!state || problems.length > 0)
     return problems.map((each) => createRedeployFinding("config", { ...base, ...each }));
-  const expectedSize = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
+  const expectedSize = (new ServerFiles([facts]).findSetting("NODES") ?? "").split(" ").length;
   const findings = state.drift.map((each) => createRedeployFinding("config", { ...base, ...each }));
   if (state.warning) findings.push({ ...base, severity: "warning", ...state.warning });
   if (

@@ -5,8 +5,8 @@ import { createRedeployFinding, type Finding } from "../finding";
 import type { MachineFacts } from "../gather/facts";
 import type { PacemakerStatus } from "../gather/storageFacts";
 import { formatDrbdState, isAnyNodeInMaintenance, type StorageCluster, type StorageNode } from "../storageCluster";
-import { parseDeployedFile } from "./network";
 import { checkDisk } from "./system";
+import { ServerFiles } from "../../../core/state/ServerFiles";
 
 /** What `ha-cluster verify` prints instead of a host name for a problem of the whole storage cluster. */
 const CLUSTER = "storage";
@@ -161,7 +161,7 @@ function formatCommandHint(command: string): string {
 }
 
 export function hasSharedFolders(machine: DeployedMachine): boolean {
-  return parseDeployedFile(machine, SHARED_FOLDERS_FILE).length > 0;
+  return new ServerFiles(machine.files).readList(SHARED_FOLDERS_FILE).length > 0;
 }
 
 /** Checks the NFS mount of an application server with shared folders. */

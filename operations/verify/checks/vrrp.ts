@@ -2,7 +2,8 @@ import { holdsVip } from "../../../clients/vipHolders";
 import { type Finding, createRedeployFinding, REPAIR_COMMAND } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
-import { parseDeployedFile, usesOwnConfig } from "./network";
+import { usesOwnConfig } from "./network";
+import { ServerFiles } from "../../../core/state/ServerFiles";
 
 /** A deployed server and the facts collected from it. */
 export interface InspectedServer {
@@ -59,7 +60,11 @@ function checkSingleVrrpMaster(balancers: readonly InspectedServer[], group: str
 }
 
 function checkVips(balancers: readonly InspectedServer[], allInspected: boolean): Finding[] {
-  const vips = new Set(balancers.flatMap(({ machine }) => listDeployedVips(machine)));
+  const vips = new Set(
+    balancers
+      .flatMap(({ machine }) => new ServerFiles(machine.files).vips)
+      .map((vip) => `${vip.interface} ${vip.address}/${vip.prefixLength}`),
+  );
   return [...vips].flatMap((vip) => {
     const holders = balancers.filter(({ facts }) => holdsVip(facts.addresses, vip));
     const [device, address] = vip.split(" ");
@@ -120,7 +125,7 @@ function checkIndependentVips(balancers: readonly InspectedServer[], allInspecte
 }
 
 export function listVipAddresses(machine: DeployedMachine): string[] {
-  return listDeployedVips(machine).map((line) => line.split(/[ /]/)[1]!);
+  return new ServerFiles(machine.files).vipAddresses;
 }
 
 function checkMaintenanceMode(machine: DeployedMachine, facts: MachineFacts): Finding[] {
@@ -153,11 +158,6 @@ function checkUnknownVrrpSenders({ name }: DeployedMachine, { droppedAdverts }: 
       hint: `the sender is a load balancer that the last \`pulumi up\` did not reach, or a host trying to take over the VIPs; identify it with tcpdump -eni any 'ip proto 112 or ip6 proto 112' on ${name}, and report a foreign host to your provider`,
     },
   ];
-}
-
-/** Returns the server's VIPs as `DEVICE ADDRESS/LENGTH`. */
-function listDeployedVips(machine: DeployedMachine): string[] {
-  return parseDeployedFile(machine, "/etc/ha-cluster/vips").map((fields) => fields.join(" "));
 }
 
 function unique<T>(values: readonly T[]): T[] {

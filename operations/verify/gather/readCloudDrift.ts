@@ -1,5 +1,5 @@
 import { type PreviewStep, readDrift } from "../../../clients/pulumi/previewSteps";
-import type { DecryptedStateResource } from "../../../clients/pulumi/resources";
+import type { StateResource } from "../../../core/state/resources";
 import type { Stack } from "../../../clients/pulumi/stack";
 
 const RULE_TYPE = "openstack:networking/secGroupRule:SecGroupRule";
@@ -12,12 +12,12 @@ const RULE_TYPE = "openstack:networking/secGroupRule:SecGroupRule";
  */
 export async function readCloudDrift(
   stack: Stack,
-  resources: readonly DecryptedStateResource[],
+  resources: readonly StateResource[],
   listedRules: Promise<{ id: string }[] | undefined>,
 ): Promise<PreviewStep[]> {
   // The list covers only the stack's own groups, but a user's program may add rules to others.
   const ownIds = new Set<unknown>(resources.flatMap(({ id }) => id ?? []));
-  const isListedRule = ({ type, outputs }: DecryptedStateResource): boolean =>
+  const isListedRule = ({ type, outputs }: StateResource): boolean =>
     type === RULE_TYPE && ownIds.has(outputs?.securityGroupId);
   const urns = resources
     .filter((each) => each.type.startsWith("openstack:") && !isListedRule(each))

@@ -3,13 +3,10 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type Fleet, parseSshTimeout } from "../../../clients/ssh/fleet";
-import { splitConfigLines } from "../../../core/base/configLine";
 import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
-import { HAPROXY_CONFIG_PATH } from "../../../core/base/ownConfig";
-import { parseHaproxy } from "../../../core/base/parseHaproxy";
 import { listVipPorts } from "../../../core/plan/ownConfig/planOwnHaproxy";
 import { usesOwnConfig } from "../checks/network";
-import { listVipAddresses } from "../checks/vrrp";
+import { ServerFiles } from "../../../core/state/ServerFiles";
 
 /** The result of connecting to one port of a VIP. */
 export interface VipPortProbe {
@@ -42,11 +39,8 @@ export async function probeVipPorts(
 }
 
 function listVipEndpoints(machine: DeployedMachine): [address: string, port: number][] {
-  const config = machine.files.find(({ path }) => path === HAPROXY_CONFIG_PATH)?.text ?? "";
-  const sections = parseHaproxy(splitConfigLines(HAPROXY_CONFIG_PATH, config));
-  return listVipAddresses(machine).flatMap((vip) =>
-    listVipPorts(sections, vip).map((port): [string, number] => [vip, port]),
-  );
+  const { haproxy, vipAddresses } = new ServerFiles(machine.files);
+  return vipAddresses.flatMap((vip) => listVipPorts(haproxy, vip).map((port): [string, number] => [vip, port]));
 }
 
 async function probePort(address: string, port: number): Promise<VipPortProbe["result"]> {

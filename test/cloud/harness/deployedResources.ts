@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { exportStackState, type DecryptedStateResource } from "../../../clients/pulumi/resources";
 import type { Stack } from "../../../clients/pulumi/stack";
 import { lab } from "./support";
+import { exportStackState } from "../../../clients/pulumi/deployed";
 
-export interface ExportedResource {
+export interface StateResource {
   urn: string;
   id?: string;
+  inputs?: Record<string, unknown>;
+  outputs?: Record<string, unknown>;
   created?: string;
   dependencies?: string[];
   modified?: string;
@@ -13,16 +15,16 @@ export interface ExportedResource {
 }
 
 /** Reads the resources in the Pulumi state, keyed by `TYPE::NAME`. */
-export async function readStateResources(stack: Stack): Promise<Map<string, ExportedResource>> {
+export async function readStateResources(stack: Stack): Promise<Map<string, StateResource>> {
   const text = await stack.runOrThrow(["stack", "export", "--stack", stack.options.name]);
-  const { deployment } = JSON.parse(text) as { deployment: Partial<Record<"resources", ExportedResource[]>> };
+  const { deployment } = JSON.parse(text) as { deployment: Partial<Record<"resources", StateResource[]>> };
   return new Map((deployment.resources ?? []).map((each) => [each.urn.split("$").at(-1)!, each]));
 }
 
 /** Makes the state say that a server has no config drive. Our diff ignores that, but the provider replaces the server. */
 export async function withForcedReplacement<T>(stack: Stack, id: string, run: () => Promise<T>): Promise<T> {
   const setConfigDrive = async (configDrive: boolean) => {
-    const state = JSON.parse(await exportStackState(stack)) as { deployment: { resources: DecryptedStateResource[] } };
+    const state = JSON.parse(await exportStackState(stack)) as { deployment: { resources: StateResource[] } };
     const { inputs, outputs } = state.deployment.resources.find(({ urn }) => urn.endsWith(`:Instance::${id}`))!;
     for (const properties of [inputs!, outputs!]) properties["configDrive"] = configDrive;
     await stack.runOrThrow(["stack", "import", "--stack", stack.options.name], { input: JSON.stringify(state) });

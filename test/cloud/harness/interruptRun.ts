@@ -8,7 +8,7 @@ import { until } from "../../../clients/poll";
 import { readInventory, type ListedNovaServer } from "../../../operations/recover/inventory";
 import { RESOURCE_MATCHERS } from "../../../operations/recover/match";
 import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session";
-import { getUrnType } from "../../../clients/pulumi/resources";
+import { getUrnType } from "../../../core/state/resources";
 import { readStateResources } from "./deployedResources";
 import { filterRunningPids, listChildPids, findEnginePid } from "./engine";
 import { runCli, runCliStreaming } from "./support";

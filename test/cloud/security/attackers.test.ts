@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { parseVrrpAdvertSettings } from "../../../core/diff/adverts";
+import { getDeployedVrrpSettings } from "../../../core/diff/adverts";
 import { exec, type ExecResult } from "../../../clients/exec";
 import { Lab } from "../../../clients/lab/lab";
 import { until } from "../../../clients/poll";
@@ -19,6 +19,8 @@ import {
 import { temporaryFolder } from "../../support/folder";
 import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
 import { ensureDeployed } from "../harness/ensureDeployed";
+import { ServerFiles } from "../../../core/state/ServerFiles";
+import { KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
 /** Client addresses beyond the gateway, which the forged redirects name. */
@@ -81,7 +83,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
         const sources = [...text.matchAll(/vrrp_instance (EXTERN6?) [^]*?unicast_src_ip (\S+)/g)];
         return {
           mac: mac!,
-          adverts: parseVrrpAdvertSettings(text),
+          adverts: getDeployedVrrpSettings(new ServerFiles([{ path: KEEPALIVED_CONFIG_PATH, text }])),
           sources: new Map(sources.map(([, each, ip]) => [each!, ip!])),
         };
       }),

@@ -6,7 +6,7 @@ import { renderLoadBalancerFiles } from "../../../core/render/files";
 import { dualStack, type RawStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 import { renderTemporaryBundle } from "../../../core/diff/transitions";
 
 /** The address of the first application server in the rendered files. Tests do not start the others. */

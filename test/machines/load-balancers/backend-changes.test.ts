@@ -4,7 +4,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { groupFailures, summarizeAttempts } from "../../../operations/traffic/summary";
 import { Traffic } from "../../../operations/traffic/traffic";
-import { renderTemporaryAppBundle } from "../../../core/diff/temporaryAppBundle";
+import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle";
 import { ACCESS_LOG_FOLDER } from "../../../core/plan/accessLog";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { compactBundle, bundleFiles } from "../../../core/render/bundle";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderTemporaryAppBundle } from "../../../core/diff/temporaryAppBundle";
+import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle";
 import { renderRoleSecretFiles } from "../../../core/render/files";
 import { createPlan } from "../../../core/plan/plan";
 import { dualStack, specOf } from "../../support/specs";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planBackendTransition, withTransitionalBackends } from "../../../core/diff/backendTransition";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { stateOf } from "../../support/state";
+import { stateOf, toConfigs } from "../../support/state";
 import { pushApp } from "../harness/apps";
 import { assertDone } from "../harness/load-balancers";
 import { renderCluster, type RenderedCluster } from "./harness/renderCluster";
@@ -36,7 +36,10 @@ for (const runtime of ["php", "python"])
       );
       assert.deepEqual(Object.keys(outcomes), ["200"], log);
     };
-    const transition = planBackendTransition(plan, { ...parseDeployedState(stateOf(plan)), bundles: old.bundles })!;
+    const transition = planBackendTransition(plan, {
+      ...parseDeployedState(stateOf(plan)),
+      configs: toConfigs(old.bundles),
+    })!;
 
     const pages = await cluster.withClients(
       { kind: "visit", url: `${SITE_URL}/?500`, count: 3 * WORKERS },

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { describeLostAccess } from "../../../core/diff/describeLostAccess";
-import { parseDeployedState } from "../../../core/diff/parseState";
-import { readServedSites } from "../../../core/diff/readServedSites";
+import { parseDeployedState } from "../../../core/state/parseState";
+import { readServedSites } from "../../../core/state/legacy/readServedSites";
 import { validateAndPlan } from "../../../core/plan/load";
 import type { Plan } from "../../../core/plan/plan";
 import { listDistinctSites, planServedSite } from "../../../core/plan/servedSite";

@@ -8,7 +8,7 @@ import { type Release, addReleasePathsToPlan } from "../../../core/tiers/app/rel
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
 import { stateOfHosts } from "../../support/state";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 const JUMP = {
   host: "203.0.113.9",

@@ -12,7 +12,7 @@ import { DerivedSecrets } from "../../../core/secrets/derive";
 import { DATABASE_ENGINES } from "../../../core/tiers/database/engines";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { BACKUP, dualStack, specOf } from "../../support/specs";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 interface RegisteredResource {
   type: string;

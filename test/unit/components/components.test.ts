@@ -3,9 +3,7 @@ import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange } from "../../../core/diff/change";
-import { COMMAND_TYPE, resourceName } from "../../../core/diff/commands";
-import type { StateResource } from "../../../core/diff/deployed";
-import { createRolloutRecord, type RolloutRecord } from "../../../core/diff/rollout";
+import { createRolloutRecord } from "../../../core/diff/rollout";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
@@ -13,7 +11,9 @@ import { createScriptManifest } from "../../../core/render/scripts";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, stackOnExistingHosts, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
+import { REMOTE_COMMAND_TYPE, type StateResource, getUrnName } from "../../../core/state/resources";
+import type { RolloutRecord } from "../../../core/state/rolloutRecord";
 
 const resources: StateResource[] = [];
 
@@ -50,7 +50,7 @@ async function run(planned: Plan, state: StateResource[]): Promise<StateResource
     return Promise.resolve({});
   });
   await pulumi.runtime.disconnect();
-  return resources.filter(({ type }) => type === COMMAND_TYPE || type === COPY);
+  return resources.filter(({ type }) => type === REMOTE_COMMAND_TYPE || type === COPY);
 }
 
 function createRolloutState(number: number, ended: number): StateResource[] {
@@ -65,7 +65,9 @@ function createRolloutState(number: number, ended: number): StateResource[] {
 
 const commandTexts = (all: StateResource[]): Record<string, string> =>
   Object.fromEntries(
-    all.filter(({ type }) => type === COMMAND_TYPE).map((each) => [resourceName(each), String(each.inputs!["create"])]),
+    all
+      .filter(({ type }) => type === REMOTE_COMMAND_TYPE)
+      .map((each) => [getUrnName(each.urn), String(each.inputs!["create"])]),
   );
 
 /** The names of the uploaded files, which are derived from their contents. */
@@ -86,7 +88,7 @@ for (const [hostKind, planned, machines, pushes] of [
   ["on existing hosts", createPlan(specOf(stackOnExistingHosts())), [], ["scripts", "adoption", "secrets"]],
 ] as const) {
   describe(`after an interrupted run, ${hostKind}`, () => {
-    const others = machines.filter(({ type }) => type !== COMMAND_TYPE);
+    const others = machines.filter(({ type }) => type !== REMOTE_COMMAND_TYPE);
     let whole: StateResource[], built: StateResource[], cut: StateResource[], through: StateResource[];
 
     before(async () => {

@@ -5,7 +5,7 @@ import { computeClusterChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { ipv4Only, specOf } from "../../support/specs";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 const ignoredChanges: Record<string, string[] | undefined> = {};
 const resources: { name: string; inputs: Record<string, unknown> }[] = [];

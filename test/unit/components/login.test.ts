@@ -7,7 +7,7 @@ import { createPlan } from "../../../core/plan/plan";
 import { sshFingerprint } from "../../../core/secrets/openssh";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 interface Connection {
   user: string;

@@ -10,7 +10,7 @@ import type { KeyPair } from "../../../core/secrets/openssh";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 /** Pulumi is mocked: these tests check only which commands are declared, and in which order. */
 describe("rotating the database password, the SSH client key and the host keys", () => {

@@ -6,7 +6,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { type PackedArchive, type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release";
 import { dualStack, specOf } from "../../support/specs";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 const SHOP = "releases/shop-0123456789ab";
 const API = "releases/api-0123456789ab";

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange } from "../../../core/diff/change";
-import type { StateResource } from "../../../core/diff/deployed";
 import { deployedLayout } from "../../../core/diff/deployedLayout";
 import { declareInRolloutOrder } from "../../../components/rolloutOrder";
 import { validate } from "../../../core/config/validate";
@@ -10,7 +9,8 @@ import { createPlan, listServers } from "../../../core/plan/plan";
 import { scaledRunCount, fc } from "../../support/randomCases";
 import { dualStack, WITH_QUORUM_RISK, type RawStack, specOf, WITH_WITNESS } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
+import type { StateResource } from "../../../core/state/resources";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 

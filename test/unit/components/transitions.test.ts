@@ -6,7 +6,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 
 interface Connection {
   host: string;

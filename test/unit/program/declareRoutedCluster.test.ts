@@ -2,9 +2,8 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import program from "../../../index";
 import { checkFrontNetworkUnchanged } from "../../../core/diff/checks/identity";
-import type { StateResource } from "../../../core/diff/deployed";
 import { deployedLayout } from "../../../core/diff/deployedLayout";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 import { describePlan } from "../../../core/plan/describe";
 import { validateAndPlan } from "../../../core/plan/load";
 import { listDrillTargets } from "../../../operations/drill/targets";
@@ -13,6 +12,7 @@ import { BOOKWORM, cloud, setMockImages } from "../../support/mockCloud";
 import { runProgram } from "../../support/program";
 import { dualStack, type RawStack } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import type { StateResource } from "../../../core/state/resources";
 
 const VIP = { ipv4: "203.0.113.21", ipv6: "2001:db8:48:7::c000:215" };
 

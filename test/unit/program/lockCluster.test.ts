@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseDeployedCluster } from "../../../clients/pulumi/deployed";
 import type { SshServer } from "../../../clients/ssh/sshPool";
-import { parseDeployedState } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/state/parseState";
 import { withSecretVersions } from "../../../core/diff/rootSecret";
 import { validateAndPlan } from "../../../core/plan/load";
 import { DEPLOY_SETTINGS_FILE } from "../../../core/tiers/app/deployKeys";
 import { listCloudServers } from "../../../program/lockCluster";
 import { releasedState, STACKS } from "../compatibility/released";
+import { ServerConfig } from "../../../core/state/ServerFiles";
 
 function listLogins(servers: readonly SshServer[]): string[] {
   return servers
@@ -20,7 +21,7 @@ function listLogins(servers: readonly SshServer[]): string[] {
 test("`up` locks load balancers and servers with deploy keys, with the deployed logins even during a rotation", () => {
   const state = releasedState("65dddb98");
   const deployed = parseDeployedState(state);
-  deployed.bundles["app-dc2-1"] = `==> ${DEPLOY_SETTINGS_FILE} 0644 root:root\n{}\n`;
+  deployed.configs["app-dc2-1"] = new ServerConfig(`==> ${DEPLOY_SETTINGS_FILE} 0644 root:root\n{}\n`);
   const config = { ...STACKS["dual-stack"], secretVersions: { sshKey: 2, hostKeys: 2 } };
   const loaded = validateAndPlan(config, "acme", new Date());
   assert.ok(loaded.plan, JSON.stringify(loaded.problems));

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import { stringify } from "yaml";
-import type { StateResource } from "../../../core/diff/deployed";
 import program from "../../../index";
 import { createPlan } from "../../../core/plan/plan";
 import { loadStack } from "../../../program/loadStack";
@@ -11,6 +10,7 @@ import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
 import { FOREIGN_ADDRESS, newPrivateKey, runProgram, type Scenario } from "../../support/program";
 import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import type { StateResource } from "../../../core/state/resources";
 
 const ROOT_SECRET = "v2.fGh2Kd81mWq0zT9xQ7bV5nLr3Yc6Lm4PjA8sE1uH";
 const COMMON = { certificates: {}, services: { web: { http: 80, servers: "app" } }, rootSecret: ROOT_SECRET };

@@ -42,11 +42,6 @@ DEFAULT_CHECK_HOSTS="${[...new Set(hosts)].join(" ")}"
 `;
 }
 
-/** Parses the host names that use the default health check from the output of {@link renderHealthSettings}. */
-export function parseDefaultCheckHosts(settings: string): string[] {
-  return /^DEFAULT_CHECK_HOSTS="(.+)"$/m.exec(settings)?.[1]?.split(" ") ?? [];
-}
-
 function listServerHealthChecks({ backends }: HaproxyPlan, { internal }: PlannedAppServer): Backend["check"][] {
   return backends
     .filter(({ servers }) => servers.some(({ address }) => address === internal))

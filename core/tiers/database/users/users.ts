@@ -33,12 +33,9 @@ export function renderDatabaseUserFiles(access: DatabaseAccess | undefined): Con
   return [file(DATABASE_USERS_FILE, `${lines.join("")}LIST=${hashDatabaseAccess(access)}\n`)];
 }
 
-/**
- * Parses the additional databases and users from the text of {@link DATABASE_USERS_FILE}, which is empty if the file
- * does not exist
- */
-export function parseDatabaseAccess(text: string): DatabaseAccess {
-  const list = (key: string): string[] => new RegExp(`^${key}="(.+)"$`, "m").exec(text)?.[1]!.split(" ") ?? [];
+/** Reads the additional databases and users from the settings in {@link DATABASE_USERS_FILE}. */
+export function parseDatabaseAccess(settings: Partial<Record<string, string>>): DatabaseAccess {
+  const list = (key: string): string[] => settings[key]?.split(" ").filter(Boolean) ?? [];
   const users = list("USERS").map((name) => ({ name, reads: list(`READS_${name}`), writes: list(`WRITES_${name}`) }));
   return { databases: list("DATABASES"), users };
 }

@@ -6,7 +6,7 @@ import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../../core/plan/plan";
 import { ALL_SECRETS } from "../../../support/changes";
 import { stackOnExistingHosts, specOf } from "../../../support/specs";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 interface RegisteredResource {
   type: string;

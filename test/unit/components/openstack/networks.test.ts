@@ -5,7 +5,7 @@ import { computeClusterChange } from "../../../../core/diff/change";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 interface Resource {
   type: string;

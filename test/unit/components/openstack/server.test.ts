@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { type Change, computeClusterChange } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import type { StateResource } from "../../../../core/state/resources";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 /*
  * Tests the resource options that determine when Pulumi recreates or resizes a server. Nova must never rebuild a server

@@ -14,7 +14,7 @@ import { scaledRunCount, fc } from "../../../support/randomCases";
 import { dualStack, type RawStack } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 /** The stack file sections that the random edits change. */
 interface StackSections {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import {
   type VrrpSettingsByInstance,
-  parseVrrpAdvertSettings,
+  getDeployedVrrpSettings,
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
 } from "../../../../core/diff/adverts";
@@ -13,15 +13,18 @@ import { fc } from "../../../support/randomCases";
 import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { renderTemporaryBundle } from "../../../../core/diff/transitions";
+import { ServerConfig } from "../../../../core/state/ServerFiles";
 
 const planFor = (raw: RawStack): Plan => createPlan(specOf(raw));
 const advertsFromPlan = (raw: RawStack): VrrpSettingsByInstance =>
   getPlannedVrrpSettings(planFor(raw).loadBalancers[0]!.syncGroup);
 const advertsFromBundle = (raw: RawStack): VrrpSettingsByInstance => {
   const { loadBalancers } = planFor(raw);
-  return parseVrrpAdvertSettings(renderConfigTextByServer(planFor(raw), SAMPLES)[loadBalancers[0]!.id]!);
+  return getDeployedVrrpSettings(
+    new ServerConfig(renderConfigTextByServer(planFor(raw), SAMPLES)[loadBalancers[0]!.id]!),
+  );
 };
 
 const VIPS = ["203.0.113.100", "203.0.113.101"] as const;
@@ -98,8 +101,8 @@ describe("VRRP advert compatibility between load balancers", () => {
         parseDeployedState(stateOf(planFor(raw(before)))),
       );
       for (const node of planFor(raw(now)).loadBalancers) {
-        const between = parseVrrpAdvertSettings(
-          renderTemporaryBundle(planFor(raw(now)), node, { transitions }, SAMPLES),
+        const between = getDeployedVrrpSettings(
+          new ServerConfig(renderTemporaryBundle(planFor(raw(now)), node, { transitions }, SAMPLES)),
         );
         const { transport, members } = between["INTERN"]!;
         assert.deepEqual([between["EXTERN"]!.transport, transport], [now, before]);

@@ -3,13 +3,13 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange } from "../../../../core/diff/change";
 import { planBackendTransition } from "../../../../core/diff/backendTransition";
-import { parseDeployedState } from "../../../../core/diff/parseState";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { addReleasePathsToPlan } from "../../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../../support/changes";
 import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { stateOf, stateOfHosts } from "../../../support/state";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 type HealthCheck = string | { timeout?: number };
 
@@ -45,7 +45,7 @@ describe("a health check transition is planned", () => {
   test("when the stack file is reverted after one server has switched", () => {
     const [old, next] = [inCloud("one", "/old"), inCloud("two", "/new")];
     const state = parseDeployedState(stateOf(old));
-    state.bundles["app-dc1-1"] = parseDeployedState(stateOf(next)).bundles["app-dc1-1"]!;
+    state.configs["app-dc1-1"] = parseDeployedState(stateOf(next)).configs["app-dc1-1"]!;
     assert.deepEqual(planBackendTransition(old, state)?.backends, ["web"]);
   });
 });

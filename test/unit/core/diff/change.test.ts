@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type CloudFacts, NO_CLOUD_FACTS } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { fc } from "../../../support/randomCases";
 import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements";
 import { dualStack, type RawStack } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
+import type { StateResource } from "../../../../core/state/resources";
 
 const NEWER_IMAGE = "debian-12-next";
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createPlan } from "../../../../core/plan/plan";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK, SECRETS } from "../../../support/changes";
 import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 /** A Nova scheduling error, as the OpenStack provider formats it. */
 const NOVA_SCHEDULING_ERROR = `creating urn:pulumi:dev::ha-cluster::x$Instance::app-dc2-1: 1 error occurred:

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { formatRunNote, assignConfigAuthors } from "../../../../core/diff/author";
 import { checkDowngrade, checkOverwrite } from "../../../../core/diff/checkOverwrite";
-import type { RunAuthor } from "../../../../core/diff/deployed";
+import type { RunAuthor } from "../../../../core/state/inventory";
+import { toConfigs } from "../../../support/state";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 const ANN: RunAuthor = {
   who: "ann@admin1",
@@ -93,7 +95,10 @@ describe("an outdated Pulumi state that lacks the last run", () => {
 });
 
 test("the recorded author of a server's configuration changes only when its files change", () => {
-  const before = { bundles: { a: "1", b: "1", c: "1" }, configAuthors: { a: "bob@admin2" } };
+  const before = {
+    configs: toConfigs({ a: "1", b: "1", c: "1" }),
+    steps: { ...parseDeployedState([]).steps, config: { a: { author: "bob@admin2" } } },
+  };
   assert.deepEqual(assignConfigAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
     a: "bob@admin2",
     c: "ann_o_k@admin1:1a2b3c4d5e+",

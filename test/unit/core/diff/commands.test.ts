@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 const GROUP = { perDatacenter: 1 };
 const stackWithHyphenatedDatacenter = dualStack({

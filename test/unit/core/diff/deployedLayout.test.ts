@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { NOTHING_DEPLOYED } from "../../../../core/config/slots";
 import { type ChangeCase, findChangeProblems, ACCEPTED_QUORUM_RISK, withoutPort } from "../../../support/changes";
 import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 function testAllowedChange(title: string, changed: ChangeCase): void {
   test(title, () => assert.deepEqual(findChangeProblems(changed), []));

@@ -5,9 +5,9 @@ import { listSchemaKeys } from "../../../../core/config/schema/introspect";
 import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 import type { Secrets } from "../../../../core/config/spec";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { Deployed } from "../../../../core/diff/deployed";
+import type { Deployed } from "../../../../core/state/deployed";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { describeLostLogins, fingerprintSecrets } from "../../../../core/diff/secretChanges";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
@@ -64,12 +64,12 @@ function listCustomerLines(deployed: Deployed, raw: RawStack): string[] {
   );
 }
 
-const { bundles, rollout: lastRollout } = deploy(web());
+const { configs, rollout: lastRollout } = deploy(web());
 
 /** Skips the rendering of each stack's files, which are not compared. */
 function listLosses(before: RawStack, after: RawStack): string[] {
   const served = listDistinctSites([planServedSite(createPlan(specOf(before)))]);
-  return describeLostAccess(createPlan(specOf(after)), { bundles, rollout: { ...lastRollout, served } });
+  return describeLostAccess(createPlan(specOf(after)), { configs, rollout: { ...lastRollout, served } });
 }
 
 /** A change, what it takes away, and what undoing it takes away. */

@@ -18,9 +18,9 @@ describe("changing an application's port", () => {
       isDue: true,
       open: true,
     });
-    assert.equal(change.pushTriggers["app-dc1-1"], "port 8080 to 9000");
+    assert.equal(change.pushTriggers.config["app-dc1-1"], "port 8080 to 9000");
     assert.deepEqual(change.pause, { label: "port 8080 to 9000", isDue: true });
-    assert.equal(change.pushTriggers["lb-dc1"], undefined);
+    assert.equal(change.pushTriggers.config["lb-dc1"], undefined);
     assert.equal(world.up(onPort(9000)), 3 + 3 + 1 + 3);
     world.assertConvergedOn(onPort(9000));
     assert.equal(world.up(onPort(9000)), 0);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { findCompatibleVrrpSettings, getPlannedVrrpSettings } from "../../../../core/diff/adverts";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan, type Plan } from "../../../../core/plan/plan";
@@ -10,7 +9,8 @@ import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK, withoutPor
 import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 const OLD = { prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" };
 const NEW = { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1" };

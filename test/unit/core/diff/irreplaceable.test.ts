@@ -7,12 +7,12 @@ import {
   NO_OPERATOR_OVERRIDES,
   type OperatorOverrides,
 } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { createPlan } from "../../../../core/plan/plan";
 import { ADOPTED_METADATA_KEY } from "../../../../core/plan/serverMetadata";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
+import type { StateResource } from "../../../../core/state/resources";
 
 const STORAGE = { size: 10, volumeType: "ssd" };
 const planOf = (changes: RawStack = {}) => createPlan(specOf(dualStack({ storage: STORAGE, ...changes })));

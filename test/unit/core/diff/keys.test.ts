@@ -1,15 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
-import {
-  type SshAccessStep,
-  formatSshUserAndKeyVersions,
-  parseSshUserAndKeyVersions,
-} from "../../../../core/diff/logins";
+import type { SshAccessStep } from "../../../../core/diff/logins";
 import { checkDiff } from "../../../../core/diff/checkDiff";
-import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
+import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { withSecretVersions } from "../../../../core/diff/rootSecret";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { INITIAL_SECRET_VERSIONS } from "../../../../core/config/spec";
@@ -22,7 +17,10 @@ import { SECRETS } from "../../../support/changes";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../../../core/state/login";
+import type { RolloutRecord } from "../../../../core/state/rolloutRecord";
 
 const withKeys = (secretVersions: { sshKey?: number; hostKeys?: number }, user = "debian") =>
   createPlan(specOf(dualStack({ ssh: { user }, secretVersions })));

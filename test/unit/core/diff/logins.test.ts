@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
 import type { SshAccessStep } from "../../../../core/diff/logins";
@@ -12,7 +11,8 @@ import { findChangeProblems } from "../../../support/changes";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 type StateEdit = (all: StateResource[]) => StateResource[];
 
@@ -129,10 +129,10 @@ describe("changing the SSH user", () => {
         ? { ...each, inputs: { ...each.inputs, create: create.replace(" # as", " # after: rollout 7 was cut # as") } }
         : each;
     });
-    const { servers, preliminaryPushTriggers } = parseDeployedState(cut);
+    const { servers, steps } = parseDeployedState(cut);
     assert.equal(servers.find(({ id }) => id === "lb-dc1")!.user, "ops");
-    assert.equal(preliminaryPushTriggers.scripts["lb-dc1"], "rollout 7 was cut");
-    assert.equal(preliminaryPushTriggers.scripts["lb-dc2"], undefined);
+    assert.equal(steps.scripts["lb-dc1"]!.trigger, "rollout 7 was cut");
+    assert.equal(steps.scripts["lb-dc2"]!.trigger, undefined);
   });
 
   test("the user can be changed to and from root", () => {

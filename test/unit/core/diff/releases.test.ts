@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { assignDbMigrationServers, sortAppServersForRollout } from "../../../../core/diff/releases";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
@@ -14,7 +13,8 @@ import { scaledRunCount, fc } from "../../../support/randomCases";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 const APPS = ["app-dc3-1", "app-dc2-1", "app-dc1-1"];
 

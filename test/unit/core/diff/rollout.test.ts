@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computePushTrigger } from "../../../../core/diff/pushTriggers";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { PendingOperation, StateResource } from "../../../../core/diff/deployed";
-import { renderConfigTextByServer, diffBundles, applyBundleDiff } from "../../../../core/diff/files";
-import { createRolloutRecord, type RolloutRecord, compactRolloutRecord } from "../../../../core/diff/rollout";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
+import { createRolloutRecord } from "../../../../core/diff/rollout";
 import type * as pulumi from "@pulumi/pulumi";
 import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
@@ -12,7 +10,11 @@ import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { stateOf, stateOfHosts } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import { computePushTrigger } from "../../../../core/state/pushTriggers";
+import type { PendingOperation, StateResource } from "../../../../core/state/resources";
+import { diffBundles, applyBundleDiff } from "../../../../core/render/bundle";
+import { type RolloutRecord, compactRolloutRecord } from "../../../../core/state/rolloutRecord";
 
 const DEPLOYED_PLAN = createPlan(specOf(dualStack()));
 const CHANGED_PLAN = createPlan(specOf(dualStack({ appServers: { app: { port: 9000 } } })));
@@ -37,8 +39,8 @@ describe("an interrupted run", () => {
       const ids = Object.keys(renderConfigTextByServer(planned, SAMPLES));
       const cut = parseDeployedState([...state, ...rolloutResources(EMPTY_ROLLOUT, 6)]);
       const change = computeClusterChange(planned, cut);
-      const { adoption, ...others } = change.preliminaryPushTriggers;
-      for (const after of [change.pushTriggers, ...Object.values(others), ...(planned === HOSTS ? [adoption] : [])])
+      const { adoption, ...others } = change.pushTriggers;
+      for (const after of [...Object.values(others), ...(planned === HOSTS ? [adoption] : [])])
         assert.deepEqual(after, Object.fromEntries(ids.map((id) => [id, "rollout 7 was cut"])));
       assert.match(
         summarizeDiff(change, cut, renderConfigTextByServer(planned, SAMPLES)).join("\n"),
@@ -53,10 +55,7 @@ describe("an interrupted run", () => {
       });
       const through = parseDeployedState([...repaired, ...rolloutResources({ ...EMPTY_ROLLOUT, number: 8 }, 8)]);
       const next = computeClusterChange(planned, through);
-      assert.deepEqual(
-        [next.pushTriggers, next.preliminaryPushTriggers],
-        [change.pushTriggers, change.preliminaryPushTriggers],
-      );
+      assert.deepEqual(next.pushTriggers, change.pushTriggers);
       assert.deepEqual(
         summarizeDiff(next, through, renderConfigTextByServer(planned, SAMPLES)).filter((line) =>
           line.includes("rollout"),
@@ -76,8 +75,8 @@ describe("an interrupted run", () => {
       change.unfinished.map(({ planned: { id } }) => id),
       ["app-dc1-1"],
     );
-    assert.equal(change.preliminaryPushTriggers.scripts["app-dc1-1"], "rollout 7 was cut");
-    assert.equal(change.pushTriggers["app-dc1-1"], undefined);
+    assert.equal(change.pushTriggers.scripts["app-dc1-1"], "rollout 7 was cut");
+    assert.equal(change.pushTriggers.config["app-dc1-1"], undefined);
   });
 
   test("adds a caveat to the customer impact of an otherwise harmless change", () => {
@@ -158,7 +157,7 @@ describe("an interrupted run", () => {
     const [text] = [renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES)["app-dc1-1"]!];
     assert.deepEqual(
       last.map((step) => [step.text, step.after]),
-      [[text, change.pushTriggers["app-dc1-1"]]],
+      [[text, change.pushTriggers.config["app-dc1-1"]]],
     );
     const cut = parseDeployedState([...built, ...between, ...rolloutResources({ ...begun, steps: last }, 7)]);
     assert.deepEqual(cut.rollout.possibleBundles["app-dc1-1"], [text]);

@@ -12,7 +12,7 @@ import { createPlan } from "../../../../core/plan/plan";
 import { scaledRunCount, fc } from "../../../support/randomCases";
 import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 /** Decrypts Pulumi's `v1:nonce:text` format: PBKDF2 and AES-256-GCM (sdk/go/common/resource/config/crypt.go). */
 function decryptDevRootSecret(): string {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { describeScriptUpgrade } from "../../../../core/diff/scriptVersions";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
 import { createPlan, listServers, serverSoftwareOf } from "../../../../core/plan/plan";
 import { selectScriptsForRole, computeScriptsVersion } from "../../../../core/render/scripts";
 import { dualStack, specOf } from "../../../support/specs";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 const NODE_FILES = readNodeFiles();
 const PLAN = createPlan(specOf(dualStack()));

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { Deployed } from "../../../../core/diff/deployed";
+import type { Deployed } from "../../../../core/state/deployed";
 import {
   fingerprintSecrets,
   describeCertificateChanges,
   describeSecretChanges,
 } from "../../../../core/diff/secretChanges";
-import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
+import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { EncryptedSecret } from "../../../../core/base/encrypted";
 import type { Secrets } from "../../../../core/config/spec";
 import { createPlan } from "../../../../core/plan/plan";
@@ -16,7 +16,8 @@ import { dualStack, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 import { stateOf } from "../../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { RolloutRecord } from "../../../../core/state/rolloutRecord";
 
 const ROOT = "a root secret of the tests, 32 long";
 const OTHER_ROOT = "another root secret of the tests, 32 long";

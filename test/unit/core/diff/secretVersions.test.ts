@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange, NO_OPERATOR_OVERRIDES, NO_CLOUD_FACTS } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { checkPasswordRotation } from "../../../../core/diff/checks/secrets";
 import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { checkDiff } from "../../../../core/diff/checkDiff";
-import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
+import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { findPasswordRotationTarget } from "../../../../core/diff/sshRoutes";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { createPlan } from "../../../../core/plan/plan";
@@ -22,7 +21,9 @@ import {
 } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
+import type { RolloutRecord } from "../../../../core/state/rolloutRecord";
 
 const DEPLOYED_PLAN = createPlan(specOf(dualStack()));
 const MACHINES = stateOf(DEPLOYED_PLAN);

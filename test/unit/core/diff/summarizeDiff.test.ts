@@ -1,16 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { renderConfigTextByServer, changedFiles } from "../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { validate } from "../../../../core/config/validate";
 import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
+import { changedFiles } from "../../../../core/render/bundle";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 

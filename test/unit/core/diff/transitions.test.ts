@@ -8,7 +8,7 @@ import { createPlan } from "../../../../core/plan/plan";
 import { testRefusedChange, SECRETS } from "../../../support/changes";
 import { CERTIFICATE, dualStack, stackOnExistingHosts, ipv4Only, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 const withSecondCertificate = {
   certificates: {

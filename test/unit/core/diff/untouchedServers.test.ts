@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { Deployed } from "../../../../core/diff/deployed";
-import { parseDeployedState } from "../../../../core/diff/parseState";
-import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
+import type { Deployed } from "../../../../core/state/deployed";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { listUntouchedServers } from "../../../../core/diff/untouchedServers";
 import { createPlan, listServers, type Plan } from "../../../../core/plan/plan";
 import { computeScriptsVersion } from "../../../../core/render/scripts";
 import { SAMPLES } from "../../../support/samples";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
+import type { RolloutRecord } from "../../../../core/state/rolloutRecord";
 
 const PLAN = createPlan(specOf(dualStack()));
 const ALL = listServers(PLAN).map(({ id }) => id);
@@ -22,12 +23,13 @@ function failRun(plan: Plan, before: Deployed, changes: Partial<RolloutRecord> =
   rollout.untouched = listUntouchedServers(plan, change, before, rollout, { scripts, owners: {} });
   const cluster = { urn: "x::cluster", type: "ha-cluster:index:Cluster", outputs: { rollout } };
   const state = stateOf(PLAN).filter(({ urn }) => !urn.endsWith("app-dc3-1-config"));
-  const scriptVersions = Object.fromEntries(ALL.map((id) => [id, computeScriptsVersion({})]));
-  return { ...parseDeployedState([...state, cluster]), scriptVersions };
+  const deployed = parseDeployedState([...state, cluster]);
+  for (const step of Object.values(deployed.steps.scripts)) step.scriptVersion = computeScriptsVersion({});
+  return deployed;
 }
 
 const listPushedAgain = (state: Deployed): string[] =>
-  Object.keys(computeClusterChange(PLAN, state).preliminaryPushTriggers.secrets);
+  Object.keys(computeClusterChange(PLAN, state).pushTriggers.secrets);
 
 const FIRST = failRun(PLAN, parseDeployedState([]));
 

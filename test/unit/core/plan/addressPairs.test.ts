@@ -6,7 +6,7 @@ import { validateAndPlan } from "../../../../core/plan/load";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { NOW } from "./planMutations";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64"];
 

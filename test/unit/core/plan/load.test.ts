@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { Deployed, StateResource } from "../../../../core/diff/deployed";
+import type { Deployed } from "../../../../core/state/deployed";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { EncryptedSecret } from "../../../../core/base/encrypted";
@@ -11,7 +11,8 @@ import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../..
 import { stateOf, stateOfHosts } from "../../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 /** A date by which all test certificates have expired. */
 const AFTER_EXPIRY = new Date("2200-01-01T00:00:00Z");

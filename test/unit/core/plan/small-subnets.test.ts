@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { listReservedVips } from "../../../../core/plan/addressPairs";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { dualStack } from "../../../support/specs";
+import type { StateResource } from "../../../../core/state/resources";
 
 function planSmallSubnets({ length = 29, vip = "203.0.113.6", slaac = false, state = [] as StateResource[] }) {
   const stack = dualStack({

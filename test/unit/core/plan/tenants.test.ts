@@ -16,7 +16,7 @@ import { fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
 import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 /** The addresses that the provider has allocated to one customer. */
 interface Allocation {

@@ -15,6 +15,7 @@ import { CERTIFICATE, PRIVATE_KEY } from "../../core/config/fixtures/pem";
 import { checkFirstIpv6Ports, checkOwnConfigUnchanged } from "../../../../core/diff/checks/hosts";
 import type { Plan } from "../../../../core/plan/plan";
 import { bundleFiles } from "../../../../core/render/bundle";
+import { toConfigs } from "../../../support/state";
 
 const GLOBAL = "global\n stats socket /var/run/haproxy/admin.sock\n";
 const KEEPALIVED = "vrrp_instance A\n{\n interface ens3\n virtual_ipaddress {\n  203.0.113.100/24 dev ens4\n }\n}\n";
@@ -120,7 +121,7 @@ describe("the operator's own configuration", () => {
       const { plan, warned } = planWithIpv6(`${lines}\nlisten a\nbind :80\n`, withPorts(80));
       const checkAfter = (before: Plan) => {
         const bundles = { "lb-dc1": bundleFiles(renderLoadBalancerFiles(before, before.loadBalancers[0]!)) };
-        return checkFirstIpv6Ports(plan!, { bundles });
+        return checkFirstIpv6Ports(plan!, { configs: toConfigs(bundles) });
       };
       const withoutIpv6Vip = planWithIpv6(lines, { vips: { a: { ipv4: "203.0.113.100" } } }).plan!;
       assert.match(checkAfter(withoutIpv6Vip)[0]!.cause, /port 8404/);
@@ -207,7 +208,7 @@ describe("the operator's own configuration", () => {
     const generated = { ...own, loadBalancers: [{ ...node, ownConfig: undefined }] };
     const refusedKeys = (before: Plan, now: Plan) => {
       const bundles = { [node.id]: bundleFiles(renderLoadBalancerFiles(before, before.loadBalancers[0]!)) };
-      return checkOwnConfigUnchanged(now, { bundles }).map(({ path }) => path);
+      return checkOwnConfigUnchanged(now, { configs: toConfigs(bundles) }).map(({ path }) => path);
     };
     assert.deepEqual(refusedKeys(own, generated), ["ownConfig"]);
     assert.deepEqual(refusedKeys(generated, own), ["ownConfig"]);

@@ -1,8 +1,8 @@
 import type { ExecResult } from "../../../../clients/exec";
 import type { Stack } from "../../../../clients/pulumi/stack";
 import { recoverStackState, type RecoveryResult } from "../../../../operations/recover/run";
-import type { ExportedDeployment, ExportedResource } from "../../../../operations/recover/state";
 import type { FakeCloud } from "./fakeCloud";
+import type { ExportedDeployment, StateResource } from "../../../../core/state/resources";
 
 export const INSTANCE = "openstack:compute/instance:Instance";
 
@@ -12,7 +12,7 @@ export class FakePulumiStack {
   lockError: string | undefined;
   /** The number of exports after which a concurrent run changes the state. */
   exportsBeforeChange = Infinity;
-  plannedResources: ExportedResource[] | undefined = [];
+  plannedResources: StateResource[] | undefined = [];
   canRefresh = true;
   lost = false;
   /** IDs of servers that exist, but that the cloud omits from its server list. */
@@ -78,7 +78,7 @@ export class FakePulumiStack {
   }
 
   /** Refreshes the resource if `args` targets it. @returns whether it stays in the state */
-  private refreshResource(args: readonly string[], each: ExportedResource): boolean {
+  private refreshResource(args: readonly string[], each: StateResource): boolean {
     if (!args.includes(each.urn)) return true;
     delete each.initErrors;
     return (

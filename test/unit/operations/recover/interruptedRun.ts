@@ -1,6 +1,6 @@
 import type { CloudInventory, ListedNovaServer } from "../../../../operations/recover/inventory";
 import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
-import type { ExportedDeployment, ExportedResource } from "../../../../operations/recover/state";
+import type { ExportedDeployment, StateResource } from "../../../../core/state/resources";
 
 /** The condition in which an interrupted run left a resource. */
 export type ResourceOutcome =
@@ -144,15 +144,15 @@ function serverTemplate(index: number): ResourceTemplate {
 export function simulateInterruptedRun(
   servers: number,
   outcomeOf: (name: string, index: number) => ResourceOutcome,
-): { deployment: ExportedDeployment; cloud: CloudInventory; ids: Map<string, string>; resources: ExportedResource[] } {
+): { deployment: ExportedDeployment; cloud: CloudInventory; ids: Map<string, string>; resources: StateResource[] } {
   const cloud = emptyInventory();
   const deployment = {
-    resources: [PARENT, PROVIDER].map((urn): ExportedResource => ({ urn, type: urn.split("::")[2]! })),
-    pending_operations: [] as { type: string; resource: ExportedResource }[],
+    resources: [PARENT, PROVIDER].map((urn): StateResource => ({ urn, type: urn.split("::")[2]! })),
+    pending_operations: [] as { type: string; resource: StateResource }[],
   };
   const ids = new Map<string, string>();
   const idsInState = new Map<string, string>();
-  const resources: ExportedResource[] = [];
+  const resources: StateResource[] = [];
   listResourceTemplates(servers).forEach(({ name, type, inputs, needs, cloud: addToCloud }, index) => {
     const outcome = needs.every((each) => idsInState.has(each)) ? outcomeOf(name, index) : "not begun";
     const baseResource = {
@@ -163,7 +163,7 @@ export function simulateInterruptedRun(
     };
     resources.push({ ...baseResource, inputs: outcome === "not begun" ? {} : inputs((each) => ids.get(each)!) });
     if (outcome === "not begun") return;
-    const resource: ExportedResource = { ...baseResource, inputs: inputs((each) => idsInState.get(each)!) };
+    const resource: StateResource = { ...baseResource, inputs: inputs((each) => idsInState.get(each)!) };
     if (outcome !== "asked") {
       const id = `${name}-id`;
       ids.set(name, id);

@@ -10,11 +10,7 @@ import {
 import type { CloudInventory } from "../../../../operations/recover/inventory";
 import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
 import { importCloudResourcesIntoState } from "../../../../operations/recover/findInCloud";
-import {
-  type ExportedDeployment,
-  type ExportedResource,
-  addImportedResourcesToState,
-} from "../../../../operations/recover/state";
+import { addImportedResourcesToState } from "../../../../operations/recover/state";
 import {
   simulateInterruptedRun,
   type ResourceOutcome,
@@ -24,7 +20,8 @@ import {
   listResourceTemplates,
 } from "./interruptedRun";
 import { fc } from "../../../support/randomCases";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { ExportedDeployment, StateResource } from "../../../../core/state/resources";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 
@@ -158,7 +155,7 @@ describe("recovering from an interrupted run", () => {
   test("does not import an ID that another resource in the state already has", () => {
     const { deployment, cloud } = simulateInterruptedRun(1, () => "done");
     const server = deployment.resources!.find(({ type }) => type === INSTANCE)!;
-    const resource: ExportedResource = { ...server, urn: urnOf(INSTANCE, "web-1") };
+    const resource: StateResource = { ...server, urn: urnOf(INSTANCE, "web-1") };
     delete resource.id;
     deployment.pending_operations = [{ type: "creating", resource }];
     const { adopted, abandonedCreates } = reconcileStateWithCloud(deployment, cloud);
@@ -208,7 +205,7 @@ describe("recovering from an interrupted run", () => {
   });
 
   test("matches key pairs by name and public key", () => {
-    const resource: ExportedResource = {
+    const resource: StateResource = {
       ...{ urn: urnOf("openstack:compute/keypair:Keypair", "keypair"), type: "openstack:compute/keypair:Keypair" },
       inputs: { name: "dev", publicKey: "ssh-ed25519 AAAA" },
     };
@@ -229,7 +226,7 @@ describe("recovering from an interrupted run", () => {
 
   test("ignores pending pushes, updates, reads and creates that have since completed", () => {
     const { deployment, cloud } = simulateInterruptedRun(1, () => "done");
-    const command: ExportedResource = {
+    const command: StateResource = {
       urn: urnOf("command:remote:Command", "app-1-config"),
       type: "command:remote:Command",
     };
@@ -255,7 +252,7 @@ test("the deployed state lists pending creates, except pushes and resources that
   const pending = deployment.pending_operations!;
   const resources = deployment.resources!;
   const begun = (): string[] => parseDeployedState(resources, pending).pendingCreates;
-  const command: ExportedResource = {
+  const command: StateResource = {
     urn: urnOf("command:remote:Command", "app-1-config"),
     type: "command:remote:Command",
   };
@@ -276,7 +273,7 @@ describe("a state that is older than the cloud", () => {
     fc.assert(
       fc.property(arbitraryOutcomes(2, "done", "made"), (drawn) => {
         const { deployment, cloud, resources } = simulateInterruptedRun(2, (_, index) => drawn[index]!);
-        const component: ExportedResource = {
+        const component: StateResource = {
           urn: urnOf("ha-cluster:index:AppServer", "app"),
           type: "ha-cluster:index:AppServer",
           parent: deployment.resources![0]!.urn,
@@ -287,7 +284,7 @@ describe("a state that is older than the cloud", () => {
         const all = resources.filter((_, index) => index < listResourceTemplates(2).length).map(({ urn }) => urn);
         const there = new Set(after.resources!.map(({ urn }) => urn));
         const made = all.filter((urn) => !there.has(urn) && cloudHas(cloud, urn));
-        const dependent: ExportedResource = {
+        const dependent: StateResource = {
           urn: "urn:last",
           type: "ha-cluster:index:Protection",
           dependencies: [last.urn, ...made],
@@ -307,7 +304,7 @@ describe("a state that is older than the cloud", () => {
 
   test("keeps the old server ID in the push triggers, so that the recreated server gets a new push", () => {
     const { deployment, cloud } = simulateInterruptedRun(1, (name) => (name === "app-1" ? "remade" : "done"));
-    const command: ExportedResource = {
+    const command: StateResource = {
       ...{ urn: urnOf("command:remote:Command", "app-1-config"), type: "command:remote:Command", id: "c" },
       inputs: { triggers: ["app-1-before"] },
     };

@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
-import { formatSshUserAndKeyVersions } from "../../../../core/diff/logins";
 import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
 import { createPlan } from "../../../../core/plan/plan";
 import {
@@ -17,7 +15,9 @@ import { SECRETS } from "../../../support/changes";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
+import { formatSshUserAndKeyVersions } from "../../../../core/state/login";
 
 const secrets = new DerivedSecrets(SECRETS.root);
 const planWithVersions = (secretVersions: SecretVersions) => createPlan(specOf(dualStack({ secretVersions })));

@@ -4,9 +4,10 @@ import { describe, test } from "node:test";
 import { INCOMPLETE_RECOVERY_MARKER } from "../../../../core/plan/serverMetadata";
 import { assertStateMatchesCloud } from "../../../../operations/recover/decide";
 import { importCloudResourcesIntoState } from "../../../../operations/recover/findInCloud";
-import { type ExportedResource, addImportedResourcesToState } from "../../../../operations/recover/state";
+import { addImportedResourcesToState } from "../../../../operations/recover/state";
 import { simulateInterruptedRun, emptyInventory, urnOf } from "./interruptedRun";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 
@@ -36,7 +37,7 @@ test("an imported server counts as pending, not failed, until it is refreshed, a
 
   const name = "ha-cluster:index:AppServer$ha-cluster:openstack:Machine$";
   const urn = server.urn.replace("openstack:compute", `${name}openstack:compute`);
-  const standing = (more: Partial<ExportedResource>): unknown => {
+  const standing = (more: Partial<StateResource>): unknown => {
     const [found] = parseDeployedState([{ ...server, urn, ...more }]).servers;
     return [found!.failed, found!.adopted];
   };
@@ -50,7 +51,7 @@ describe("an imported resource's outputs before the first refresh", () => {
     plaintext: '"#cloud-config"',
   };
   const inputs = { __defaults: [], name: "dev-app-1", networks: [{ __defaults: [], port: "p" }], userData };
-  const server: ExportedResource = { urn: urnOf(INSTANCE, "app-1"), type: INSTANCE, inputs };
+  const server: StateResource = { urn: urnOf(INSTANCE, "app-1"), type: INSTANCE, inputs };
 
   test("are copied from its inputs, with the user data as a secret SHA-1 hash as the provider stores it", () => {
     const [made] = addImportedResourcesToState({ resources: [] }, [{ resource: server, id: "s" }]).resources!;

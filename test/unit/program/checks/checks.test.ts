@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { before, beforeEach, test } from "node:test";
 import type { CloudSession } from "../../../../clients/openstack/session";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { createPlan, listServers } from "../../../../core/plan/plan";
 import {
   BOOKWORM,
@@ -17,6 +16,7 @@ import {
 } from "../../../support/mockCloud";
 import { stateOf } from "../../../support/state";
 import { dualStack, specOf } from "../../../support/specs";
+import type { StateResource } from "../../../../core/state/resources";
 
 before(installCloudMocks);
 beforeEach(() => setMockImages(BOOKWORM, BOOKWORM));

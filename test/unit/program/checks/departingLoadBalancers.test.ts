@@ -11,7 +11,7 @@ import { createPlan } from "../../../../core/plan/plan";
 import { ACCEPTED_QUORUM_RISK } from "../../../support/changes";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 /** The change that results from removing dc3. */
 function changeWith(declaredLost: string[]): Change {

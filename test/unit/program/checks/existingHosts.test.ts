@@ -6,7 +6,7 @@ import { createPlan } from "../../../../core/plan/plan";
 import { ALL_SECRETS } from "../../../support/changes";
 import { stackOnExistingHosts, ipv4StackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { splitConfigLines } from "../../../../core/base/configLine";
 
 /** The problems found on hosts that have these facts and were deployed with this stack file. */

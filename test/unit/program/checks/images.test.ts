@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { warnIrreversibleUpgrade } from "../../../../program/checks/images";
 import { createPlan } from "../../../../core/plan/plan";
 import {
@@ -16,6 +15,7 @@ import {
 } from "../../../support/mockCloud";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
+import type { StateResource } from "../../../../core/state/resources";
 
 before(installCloudMocks);
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CloudSession } from "../../../../clients/openstack/session";
-import type { StateResource } from "../../../../core/diff/deployed";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { createPlan } from "../../../../core/plan/plan";
 import { queryPortSecurity } from "../../../../program/checks/queryPortSecurity";
 import { defaultClusterState, problemPaths } from "../../../support/mockCloud";
 import { dualStack, specOf } from "../../../support/specs";
+import type { StateResource } from "../../../../core/state/resources";
 
 const NOTHING = { enablesPortSecurity: false, problems: [] };
 

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { afterEach, beforeEach, mock, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { CloudHttpError, type CloudSession } from "../../../../clients/openstack/session";
-import type { Deployed } from "../../../../core/diff/deployed";
+import type { Deployed } from "../../../../core/state/deployed";
 import { checkRunHistory } from "../../../../program/checks/runHistory";
 import { temporaryFolder } from "../../../support/folder";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import type { CloudSession } from "../../../../clients/openstack/session";
 import { computeClusterChange } from "../../../../core/diff/change";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { createPlan } from "../../../../core/plan/plan";
 import { checkCinderVolumes } from "../../../../program/checks/volumes";
 import {

@@ -3,14 +3,14 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import type { StateResource } from "../../../../core/diff/deployed";
 import { addPortAddresses } from "../../../../program/cloud/portAddresses";
 import type { Problem } from "../../../../core/config/problems";
 import { createPlan } from "../../../../core/plan/plan";
 import { CloudSession } from "../../../../clients/openstack/session";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import type { StateResource } from "../../../../core/state/resources";
 
 /*
  * Tests the Neutron requests that precede a move to another external network. For a real Neutron, see

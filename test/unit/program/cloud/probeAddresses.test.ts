@@ -9,7 +9,7 @@ import { createPlan } from "../../../../core/plan/plan";
 import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 /*
  * On a shared network, Neutron reveals another project's addresses only by refusing them. For a real Neutron, see

@@ -11,7 +11,7 @@ import { CloudSession } from "../../../../clients/openstack/session";
 import { until } from "../../../../clients/poll";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 
 /*
  * Tests the Nova requests that probe a zone's capacity, and that no probe server remains. For a real Nova, see

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { INSTANCE_TYPE } from "../../../../clients/pulumi/resources";
+import { INSTANCE_TYPE } from "../../../../core/state/resources";
 import { NO_CLOUD_FACTS } from "../../../../core/diff/change";
 import { keepRetiredFlavors } from "../../../../program/cloud/retiredFlavors";
 import { diffAgainstDefault } from "../../../support/replacements";

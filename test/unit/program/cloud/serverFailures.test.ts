@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
-import { parseDeployedState } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/state/parseState";
 import { watchServerFailures } from "../../../../program/cloud/serverFailures";
 import type { Problem } from "../../../../core/config/problems";
 import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";

@@ -4,7 +4,7 @@ import { isNewCluster, checkSshExposure } from "../../../../../core/diff/checks/
 import { createPlan } from "../../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../../support/specs";
 import { stateOf } from "../../../../support/state";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../../core/state/parseState";
 
 test("ssh.allowedFrom must be set explicitly on OpenStack, even to allow all addresses", () => {
   const made = { source: "openstack" as const };

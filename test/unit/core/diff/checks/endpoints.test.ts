@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeClusterChange } from "../../../../../core/diff/change";
 import { checkServiceContinuity } from "../../../../../core/diff/checks/endpoints";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
 import { createPlan } from "../../../../../core/plan/plan";
 import { ACCEPTED_QUORUM_RISK, findChangeProblems, testRefusedChange } from "../../../../support/changes";
 import { dualStack, type RawStack, specOf } from "../../../../support/specs";
 import { stateOf } from "../../../../support/state";
+import { parseDeployedState } from "../../../../../core/state/parseState";
 
 const withServers = (perDatacenter: unknown, changes: RawStack = {}): RawStack =>
   dualStack({ appServers: { app: { perDatacenter } }, ...changes });

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../../core/diff/change";
-import type { StateResource } from "../../../../../core/diff/deployed";
 import { checkDiff } from "../../../../../core/diff/checkDiff";
 import { createPlan } from "../../../../../core/plan/plan";
 import { addReleasePathsToPlan } from "../../../../../core/tiers/app/release";
@@ -14,7 +13,8 @@ import {
   specOf,
 } from "../../../../support/specs";
 import { stateOfHosts } from "../../../../support/state";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
+import type { StateResource } from "../../../../../core/state/resources";
+import { parseDeployedState } from "../../../../../core/state/parseState";
 
 /** The problems with changing the stack file from `before` to `now`, each with its suggested fix. */
 function describeProblems(before: RawStack, now: RawStack): string[] {

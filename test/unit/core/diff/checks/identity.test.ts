@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
 import { computeClusterChange, managedServers } from "../../../../../core/diff/change";
 import { deployedLayout } from "../../../../../core/diff/deployedLayout";
-import { renderConfigTextByServer, changedFiles } from "../../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../../core/diff/files";
 import { pinSlots } from "../../../../../core/diff/pinSlots";
 import {
   networkContainsIp,
@@ -24,10 +24,11 @@ import { checkPlan } from "../../../../../core/plan/lint/check";
 import { createPlan, type Plan } from "../../../../../core/plan/plan";
 import { scaledRunCount, fc } from "../../../../support/randomCases";
 import { dualStack, type RawStack } from "../../../../support/specs";
-import { stateOf } from "../../../../support/state";
+import { stateOf, toConfigs } from "../../../../support/state";
 import { NOW } from "../../plan/planMutations";
 import { SAMPLES } from "../../../../support/samples";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
+import { changedFiles } from "../../../../../core/render/bundle";
+import { parseDeployedState } from "../../../../../core/state/parseState";
 
 interface Internal {
   cidr: string;
@@ -175,7 +176,11 @@ describe("a larger internal network", () => {
   test("counts as not yet applied on a server whose push was interrupted", () => {
     const brings = { "lb-dc1": [renderConfigTextByServer(built, SAMPLES)["lb-dc1"]!] };
     const bundles = renderConfigTextByServer(grown, SAMPLES);
-    const half = { ...standing, bundles, rollout: { number: 2, isComplete: false, possibleBundles: brings } };
+    const half = {
+      ...standing,
+      configs: toConfigs(bundles),
+      rollout: { number: 2, isComplete: false, possibleBundles: brings },
+    };
     assert.deepEqual(computeClusterChange(grown, half).outdatedPrefixLength, ["lb-dc1"]);
   });
 

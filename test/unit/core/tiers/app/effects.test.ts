@@ -3,8 +3,7 @@ import { test } from "node:test";
 import { withTransitionalBackends } from "../../../../../core/diff/backendTransition";
 import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../../core/diff/change";
 import { checkDiff } from "../../../../../core/diff/checkDiff";
-import { changedFiles, renderConfigTextByServer } from "../../../../../core/diff/files";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
+import { renderConfigTextByServer } from "../../../../../core/diff/files";
 import { renderTemporaryBundle } from "../../../../../core/diff/transitions";
 import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../../core/plan/plan";
 import { addReleasePathsToPlan } from "../../../../../core/tiers/app/release";
@@ -14,6 +13,8 @@ import { SAMPLES } from "../../../../support/samples";
 import { dualStack, type RawStack, specOf } from "../../../../support/specs";
 import { stateOf } from "../../../../support/state";
 import { summarizeChange } from "../../../../support/summarizeChange";
+import { changedFiles } from "../../../../../core/render/bundle";
+import { parseDeployedState } from "../../../../../core/state/parseState";
 
 /** Picks one of the alternatives, or none. */
 const choose = (...alternatives: RawStack[]): fc.Arbitrary<RawStack> => fc.constantFrom({}, ...alternatives);

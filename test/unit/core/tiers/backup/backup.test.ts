@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { renderConfigTextByServer, changedFiles } from "../../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../../core/diff/files";
 import { validate } from "../../../../../core/config/validate";
 import { createPlan, listServers } from "../../../../../core/plan/plan";
 import { renderRoleSecretFiles } from "../../../../../core/render/files";
 import { SAMPLES } from "../../../../support/samples";
 import { BACKUP, dualStack, stackOnExistingHosts, specOf } from "../../../../support/specs";
 import { galera } from "../../../../../core/tiers/database/galera/galera";
+import { changedFiles } from "../../../../../core/render/bundle";
 
 const planWithBackup = (keys: object = {}) => createPlan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
 const SECRETS = { password: "hidden password", privateKey: "hidden key" };

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeChangedDataDefaults } from "../../../../../core/diff/changedDefaults";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
 import { planDatabaseBackends, planDatabaseFrontends } from "../../../../../core/plan/database/haproxy";
 import { warnTooManyDatabaseConnections } from "../../../../../core/plan/lint/connections";
 import { createPlan } from "../../../../../core/plan/plan";
 import { summarizeChange } from "../../../../support/summarizeChange";
 import { dualStack, type RawStack, specOf } from "../../../../support/specs";
-import { stateOf } from "../../../../support/state";
+import { stateOf, toConfigs, toBundles } from "../../../../support/state";
 import { minimalStoreConfig } from "../../../../support/vendors";
+import { describeChangedDataDefaults } from "../../../../../core/state/legacy/changedDefaults";
+import { parseDeployedState } from "../../../../../core/state/parseState";
 
 const planOf = (keys: RawStack) => createPlan(specOf(dualStack(keys)));
 
@@ -59,8 +59,8 @@ test("moving to the default timers restarts nothing, and the preview names the k
 test("the preview announces MariaDB's automatic sizes only to clusters that lack them", () => {
   const deployed = parseDeployedState(stateOf(planOf({})));
   const describeWithout = (line: RegExp) => {
-    const bundles = { "db-dc1": deployed.bundles["db-dc1"]!.replace(line, "") };
-    return describeChangedDataDefaults({ ...deployed, bundles }, deployed.bundles).join();
+    const bundles = { "db-dc1": deployed.configs["db-dc1"]!.bundle.replace(line, "") };
+    return describeChangedDataDefaults({ ...deployed, configs: toConfigs(bundles) }, toBundles(deployed)).join();
   };
   assert.match(describeWithout(/.*galera-sizes.*/), /innodb_buffer_pool_size: 128M/);
   assert.equal(describeWithout(/.*galera-guard.sh start/), "");

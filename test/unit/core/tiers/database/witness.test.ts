@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Document } from "yaml";
-import { renderConfigTextByServer, changedFiles } from "../../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../../core/diff/files";
 import { pinSlots } from "../../../../../core/diff/pinSlots";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
 import { deployedLayout } from "../../../../../core/diff/deployedLayout";
 import { validate } from "../../../../../core/config/validate";
 import { describePlan } from "../../../../../core/plan/describe";
@@ -17,6 +16,9 @@ import { scaledRunCount, fc } from "../../../../support/randomCases";
 import { SAMPLES } from "../../../../support/samples";
 import { WITH_QUORUM_RISK, dualStack, specOf, WITH_WITNESS } from "../../../../support/specs";
 import { stateOf } from "../../../../support/state";
+import { changedFiles } from "../../../../../core/render/bundle";
+import { parseDeployedState } from "../../../../../core/state/parseState";
+import { ServerFiles } from "../../../../../core/state/ServerFiles";
 
 test("adding or removing a witness changes only the database servers' member list and firewall, for any name and slot", () => {
   const three = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: 3, maxLength: 3 });
@@ -60,7 +62,7 @@ test("adding or removing a witness changes only the database servers' member lis
       assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
       assert.deepEqual(
         listServers(planned).flatMap(
-          (node) => detectWitnessDaemon(renderServerFiles(planned, node, SAMPLES))?.unit ?? [],
+          (node) => detectWitnessDaemon(new ServerFiles(renderServerFiles(planned, node, SAMPLES)))?.unit ?? [],
         ),
         [`${DATABASE_ENGINES[engine]!.witness.service}.service`],
       );

@@ -17,8 +17,8 @@ import { dualStack, type RawStack, specOf } from "../../../../support/specs";
 import { stateOf } from "../../../../support/state";
 import { minimalStoreConfig } from "../../../../support/vendors";
 import * as fixture from "../../../operations/verify/fixtures/cluster";
-import { parseDeployedState } from "../../../../../core/diff/parseState";
 import { renderTemporaryBundle } from "../../../../../core/diff/transitions";
+import { parseDeployedState } from "../../../../../core/state/parseState";
 
 const stores = { redis: {} };
 const WITH_UNUSED_REDIS = dualStack({ stores });

@@ -3,31 +3,31 @@ import { describe, test } from "node:test";
 import type { Finding } from "../../../../../operations/verify/finding";
 import type { DeployedCluster } from "../../../../../clients/pulumi/deployed";
 import type { FileFacts } from "../../../../../operations/verify/gather/facts";
+import { evaluateObservations, type ClusterObservations } from "../../../../../operations/verify/verify";
+import { formatVerifyJson, formatVerifyTable } from "../../../../../operations/verify/report";
+import { createDeployedCluster, createHealthyObservations, NOW, createStateResources } from "../fixtures/cluster";
+import { fc } from "../../../../support/randomCases";
 import {
   REMOTE_COMMAND_TYPE,
   INSTANCE_TYPE,
   getResourceMachineId,
   getUrnName,
   PORT_TYPE,
-  type DecryptedStateResource,
-} from "../../../../../clients/pulumi/resources";
-import { evaluateObservations, type ClusterObservations } from "../../../../../operations/verify/verify";
-import { formatVerifyJson, formatVerifyTable } from "../../../../../operations/verify/report";
-import { createDeployedCluster, createHealthyObservations, NOW, createStateResources } from "../fixtures/cluster";
-import { fc } from "../../../../support/randomCases";
+  type StateResource,
+} from "../../../../../core/state/resources";
 
 const APP = "dev-app-dc1-1";
 const DATABASE = "dev-db-dc2";
 
-const stateWithout = (drop: (resource: DecryptedStateResource) => boolean): DecryptedStateResource[] =>
+const stateWithout = (drop: (resource: StateResource) => boolean): StateResource[] =>
   createStateResources().filter((each) => !drop(each));
-const isResourceOf = (resource: DecryptedStateResource, type: string, id: string): boolean =>
+const isResourceOf = (resource: StateResource, type: string, id: string): boolean =>
   resource.type === type && getResourceMachineId(resource) === id;
 
 /** Changes the outputs of the stack itself. */
 function stateWithOutputs(
   change: (servers: Record<string, unknown>, all: Record<string, unknown>) => void,
-): DecryptedStateResource[] {
+): StateResource[] {
   const resources = createStateResources();
   const all = resources[0]!.outputs!;
   change(all.servers as Record<string, unknown>, all);
@@ -86,7 +86,7 @@ describe("an incomplete server", () => {
   });
 
   test("only its port was created", () => {
-    const kept = (each: DecryptedStateResource): boolean => each.type === PORT_TYPE;
+    const kept = (each: StateResource): boolean => each.type === PORT_TYPE;
     const all = createDeployedCluster(stateWithout((each) => getResourceMachineId(each) === "db-dc2" && !kept(each)));
     const findings = collectFindings(all, (seen) => {
       for (const { facts } of seen.inspections)

@@ -3,10 +3,10 @@ import { describe, test } from "node:test";
 import { type Finding, LAST_RUN_FINDING_SUBJECT } from "../../../../../operations/verify/finding";
 import type { NeutronPort } from "../../../../../clients/openstack/neutron";
 import type { DeployedCluster } from "../../../../../clients/pulumi/deployed";
-import { PORT_TYPE, type DecryptedStateResource } from "../../../../../clients/pulumi/resources";
 import { planRepairs, describeRepairRefusal } from "../../../../../operations/verify/repair";
 import { evaluateObservations, type ClusterObservations } from "../../../../../operations/verify/verify";
 import { createDeployedCluster, createHealthyObservations, NOW, createStateResources } from "../fixtures/cluster";
+import { PORT_TYPE, type StateResource } from "../../../../../core/state/resources";
 
 const APP = "dev-app-dc1-1";
 const CLUSTER = createDeployedCluster();
@@ -169,7 +169,7 @@ test("a detached port is reattached, but a port attached to another device is no
 });
 
 test("a recreated port is identified by the state, not by the port that the server was created with", () => {
-  const recreated = createStateResources().map((each): DecryptedStateResource =>
+  const recreated = createStateResources().map((each): StateResource =>
     each.id === "port-db-dc2-internal" ? { ...each, id: "new", type: PORT_TYPE } : each,
   );
   const all = createDeployedCluster(recreated);

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bundleFiles } from "../../../../../core/render/bundle";
 import { parseMachineFacts } from "../../../../../operations/verify/gather/facts";
-import { parseBundleFiles, parseLegacyScripts } from "../../../../../clients/pulumi/pushedFiles";
 import { INSPECT_OUTPUT } from "../fixtures/inspectOutput";
+import { parseBundleFiles } from "../../../../../core/state/pushedFiles";
+import { parseLegacyScripts } from "../../../../../core/state/legacy/olderRecords";
 
 const QUERY_TIMES = { before: 100, after: 101 };
 
@@ -34,13 +35,7 @@ true
 MARK
 }
 `;
-  assert.deepEqual(
-    parseLegacyScripts(text).map(({ path, mode, text: script }) => ({ path, mode, script })),
-    [
-      { path: "/opt/ha-cluster/a.sh", mode: "755", script: "#!/bin/sh\ncat <<'EOF'\nx\nEOF\n" },
-      { path: "/opt/ha-cluster/b.sh", mode: "755", script: "true\n" },
-    ],
-  );
+  assert.deepEqual(parseLegacyScripts(text), { "a.sh": "#!/bin/sh\ncat <<'EOF'\nx\nEOF\n", "b.sh": "true\n" });
 });
 
 test("parses each section of the inspection output", () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { validate } from "../../../../../../core/config/validate";
-import { describeChangedDataDefaults } from "../../../../../../core/diff/changedDefaults";
-import { parseDeployedState } from "../../../../../../core/diff/parseState";
 import { createPlan } from "../../../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../../../support/specs";
-import { stateOf } from "../../../../../support/state";
+import { stateOf, toConfigs, toBundles } from "../../../../../support/state";
+import { describeChangedDataDefaults } from "../../../../../../core/state/legacy/changedDefaults";
+import { parseDeployedState } from "../../../../../../core/state/parseState";
 
 const SERVER = "app-dc1-1";
 const stackWith = (phpSettings?: object) =>
@@ -32,15 +32,18 @@ test("PHP's and Apache's request body limits follow the upload limit", () => {
     [{ post_max_size: "3G" }, ["3221225472", "3G"]],
   ] as const)
     assert.deepEqual(
-      deploy(settings).bundles[SERVER]!.match(/(?<=LimitRequestBody |post_max_size\]? = ")\w+/g),
+      deploy(settings).configs[SERVER]!.bundle.match(/(?<=LimitRequestBody |post_max_size\]? = ")\w+/g),
       expected,
     );
 });
 
 test("the preview announces the new PHP upload limit, unless the stack file sets one", () => {
   const current = deploy();
-  const old = { ...current, bundles: { [SERVER]: current.bundles[SERVER]!.replaceAll(/php_value.*/g, "") } };
-  assert.match(describeChangedDataDefaults(old, current.bundles).join(), /upload_max_filesize: 2M/);
-  assert.deepEqual(describeChangedDataDefaults(old, deploy({ upload_max_filesize: "2M" }).bundles), []);
-  assert.deepEqual(describeChangedDataDefaults(current, deploy({ memory_limit: "1G" }).bundles), []);
+  const old = {
+    ...current,
+    configs: toConfigs({ [SERVER]: current.configs[SERVER]!.bundle.replaceAll(/php_value.*/g, "") }),
+  };
+  assert.match(describeChangedDataDefaults(old, toBundles(current)).join(), /upload_max_filesize: 2M/);
+  assert.deepEqual(describeChangedDataDefaults(old, toBundles(deploy({ upload_max_filesize: "2M" }))), []);
+  assert.deepEqual(describeChangedDataDefaults(current, toBundles(deploy({ memory_limit: "1G" }))), []);
 });

@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../../../core/diff/change";
-import { renderConfigTextByServer, changedFiles, fileInBundle } from "../../../../../../core/diff/files";
-import { parseDeployedState } from "../../../../../../core/diff/parseState";
+import { renderConfigTextByServer } from "../../../../../../core/diff/files";
 import { summarizeDiff } from "../../../../../../core/diff/summarizeDiff";
 import { ROOT } from "../../../../../../clients/lab/paths";
 import { validateAndPlan } from "../../../../../../core/plan/load";
@@ -16,6 +15,8 @@ import { scaledRunCount, fc } from "../../../../../support/randomCases";
 import { SAMPLES } from "../../../../../support/samples";
 import { dualStack, type RawStack, specOf } from "../../../../../support/specs";
 import { stateOf } from "../../../../../support/state";
+import { changedFiles, fileInBundle } from "../../../../../../core/render/bundle";
+import { parseDeployedState } from "../../../../../../core/state/parseState";
 
 const stack = (keys: object = {}, rest: RawStack = {}): RawStack =>
   dualStack({ database: { engine: "postgresql", ...keys }, ...rest });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../../../support/randomCases";
 import { describeUserChanges } from "../../../../../../core/diff/databaseUsers";
-import { renderConfigTextByServer, changedFiles } from "../../../../../../core/diff/files";
+import { renderConfigTextByServer } from "../../../../../../core/diff/files";
 import { checkUnencryptedSecrets } from "../../../../../../program/readPulumiConfig";
 import { validate } from "../../../../../../core/config/validate";
 import { createPlan } from "../../../../../../core/plan/plan";
@@ -11,6 +11,8 @@ import { DATABASE_ENGINES } from "../../../../../../core/tiers/database/engines"
 import { DATABASE_USERS_FILE } from "../../../../../../core/tiers/database/users/users";
 import { SAMPLES } from "../../../../../support/samples";
 import { dualStack, specOf } from "../../../../../support/specs";
+import { changedFiles } from "../../../../../../core/render/bundle";
+import { toConfigs } from "../../../../../support/state";
 
 const password = "hidden-and-long-enough";
 const BLOG = { databases: ["blog"], users: { wp: { password, writes: ["blog"], reads: ["app"] } } };
@@ -84,9 +86,11 @@ test("an unencrypted password is refused", () => {
 
 test("the preview lists each added, changed or removed user and database once, while any node lacks the change", () => {
   const said = (before: object, now: object) =>
-    describeUserChanges(planWithDatabase(now), { bundles: { ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! } });
+    describeUserChanges(planWithDatabase(now), {
+      configs: toConfigs({ ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! }),
+    });
   assert.deepEqual(said(BLOG, BLOG), []);
-  assert.deepEqual(describeUserChanges(planWithDatabase(BLOG), { bundles: {} }), []);
+  assert.deepEqual(describeUserChanges(planWithDatabase(BLOG), { configs: {} }), []);
   assert.deepEqual(said({}, BLOG), [
     "database.databases: blog is created if it does not exist",
     "database.users.wp: writes blog and reads app; a manually created user of that name, if any, becomes managed",

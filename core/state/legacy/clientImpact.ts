@@ -1,5 +1,5 @@
-import type { Deployed } from "./deployed";
-import { fileInBundle } from "./files";
+import type { Deployed } from "../deployed";
+import { fileInBundle } from "../../render/bundle";
 
 /**
  * Summary lines for behaviour changes that clients or applications notice. Each is printed when its pattern first
@@ -78,8 +78,8 @@ const HAPROXY_BEHAVIOR_CHANGE_NOTICES: { line: RegExp; message: string }[] = [
  * @param bundles the configuration files that each server will receive, by server ID
  */
 export function describeClientImpact(deployed: Deployed, bundles: Record<string, string>): string[] {
-  const pairs = Object.entries(deployed.bundles).map(([id, before]) =>
-    [before, bundles[id] ?? ""].map((text) => fileInBundle(text, "/etc/haproxy/haproxy.cfg")),
+  const pairs = Object.entries(deployed.configs).map(([id, { bundle }]) =>
+    [bundle, bundles[id] ?? ""].map((text) => fileInBundle(text, "/etc/haproxy/haproxy.cfg")),
   );
   const added = HAPROXY_BEHAVIOR_CHANGE_NOTICES.filter(({ line }) =>
     pairs.some(([before, after]) => before !== "" && !line.test(before!) && line.test(after!)),

@@ -1,11 +1,11 @@
-import { DATABASE_FRONTEND } from "../plan/haproxy";
-import { PROXY_CONFIG_PATHS } from "../tiers/app/proxy/proxyFiles";
-import { RUNTIMES } from "../tiers/app/runtimes";
-import type { ChangedDefault } from "../tiers/changedDefault";
-import { DATABASE_ENGINES } from "../tiers/database/engines";
-import { STORES } from "../tiers/store/stores";
-import type { Deployed } from "./deployed";
-import { fileInBundle } from "./files";
+import { DATABASE_FRONTEND } from "../../plan/haproxy";
+import { PROXY_CONFIG_PATHS } from "../../tiers/app/proxy/proxyFiles";
+import { RUNTIMES } from "../../tiers/app/runtimes";
+import type { ChangedDefault } from "../../tiers/changedDefault";
+import { DATABASE_ENGINES } from "../../tiers/database/engines";
+import { STORES } from "../../tiers/store/stores";
+import type { Deployed } from "../deployed";
+import { fileInBundle } from "../../render/bundle";
 
 const DATABASE_CLIENT_TIMEOUT = `^frontend ${DATABASE_FRONTEND}\n( .*\n)* +timeout client`;
 
@@ -68,10 +68,11 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
  * @param bundles the configuration files that each server will receive, by server ID
  */
 export function describeChangedDataDefaults(deployed: Deployed, bundles: Record<string, string>): string[] {
-  const changed = Object.entries(deployed.bundles).filter(([id, text]) => text !== bundles[id]);
+  const changed = Object.entries(deployed.configs).filter(([id, { bundle }]) => bundle !== bundles[id]);
   return CHANGED_DEFAULTS.filter(({ path, before, after }) =>
     changed.some(
-      ([id, text]) => before.test(fileInBundle(text, path)) && after.test(fileInBundle(bundles[id] ?? "", path)),
+      ([id, { bundle }]) =>
+        before.test(fileInBundle(bundle, path)) && after.test(fileInBundle(bundles[id] ?? "", path)),
     ),
   ).map(({ message }) => message);
 }

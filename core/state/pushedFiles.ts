@@ -1,6 +1,6 @@
-import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
-import { expandBundle } from "../../core/render/bundle";
-import { insertSecrets, OWN_SECRETS_FOLDER } from "../../core/base/ownConfig";
+import { SERVER_SCRIPTS_DIR } from "../base/file";
+import { expandBundle, parseBundle } from "../render/bundle";
+import { insertSecrets, OWN_SECRETS_FOLDER } from "../base/ownConfig";
 
 /** One of the three steps in which files are deployed to a server. */
 export type DeploymentPart = "scripts" | "secrets" | "config";
@@ -17,8 +17,6 @@ export interface PushedFile {
   hasSecrets?: true;
 }
 
-const BUNDLE_FILE_HEADER = /^==> (\S+) (\d+) (\S+)(?: (\S+))?$/;
-
 /**
  * Splits a file bundle, the text that carries a server's files, into those files. See core/render/bundle.ts.
  *
@@ -30,15 +28,9 @@ export function parseBundleFiles(
   part: DeploymentPart,
   texts: Readonly<Record<string, string>> = {},
 ): PushedFile[] {
-  const files: PushedFile[] = [];
-  for (const line of expandBundle(bundle, texts).split("\n")) {
-    if (line === "==> end") break;
-    const [, path, mode, owner, unknown] = BUNDLE_FILE_HEADER.exec(line) ?? [];
-    if (unknown !== undefined) continue;
-    if (path !== undefined) files.push({ path, mode: normalizeFileMode(mode!), owner: owner!, text: "", part });
-    else if (files.length > 0) files.at(-1)!.text += `${line}\n`;
-  }
-  return files;
+  return parseBundle(expandBundle(bundle, texts))
+    .filter(({ reference }) => reference === undefined)
+    .map((file) => ({ ...file, mode: parseInt(file.mode, 8).toString(8), part }));
 }
 
 /** Replaces the secret placeholders in the operator's own files, as the server did when it installed them. */
@@ -55,17 +47,6 @@ export function withOwnSecrets(files: PushedFile[]): PushedFile[] {
   });
 }
 
-const LEGACY_SCRIPT_PATTERN = /^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/gm;
-
-/** Extracts the server scripts from the installer that older ha-cluster versions stored in the Pulumi state. */
-export function parseLegacyScripts(text: string): PushedFile[] {
-  return [...text.matchAll(LEGACY_SCRIPT_PATTERN)].map(([, name, , script]) => describePushedScript(name!, script!));
-}
-
 export function describePushedScript(name: string, text: string): PushedFile {
   return { path: `${SERVER_SCRIPTS_DIR}/${name}`, mode: "755", owner: "root:root", text, part: "scripts" };
-}
-
-function normalizeFileMode(mode: string): string {
-  return parseInt(mode, 8).toString(8);
 }

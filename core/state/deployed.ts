@@ -4,32 +4,12 @@ import type { Role } from "../plan/servers";
 import type { RecordedReleases } from "../tiers/app/release";
 import type { DeployedFrontNetwork, SecretVersions } from "../config/spec";
 import type { SecretVersion } from "../plan/versions";
-
-/** One resource of a stack's state, as `pulumi stack export` prints it. */
-export interface StateResource {
-  urn: string;
-  type: string;
-  id?: string;
-  inputs?: Record<string, unknown>;
-  outputs?: Record<string, unknown>;
-  /** The resource has been replaced and is waiting to be deleted. */
-  delete?: boolean;
-  /** The resource has been deleted and is waiting to be recreated. */
-  pendingReplacement?: boolean;
-  /** `pulumi state taint` has marked the resource for replacement. */
-  taint?: boolean;
-  /** Errors from the last create or update. The state records the new inputs even though the operation failed. */
-  initErrors?: string[];
-}
-
-/** An operation that was in progress when Pulumi was killed. */
-export interface PendingOperation {
-  type: string;
-  resource: StateResource;
-}
+import { ServerConfig } from "./ServerFiles";
+import type { CommandFacts } from "./commandText";
+import type { DeployedInventory, RunAuthor } from "./inventory";
 
 /** The deployed state of a stack, parsed from the Pulumi state. */
-export interface Deployed {
+export interface Deployed extends DeployedInventory {
   /** The Nova servers in the Pulumi state, sorted by ID. */
   servers: DeployedServer[];
   /**
@@ -62,13 +42,8 @@ export interface Deployed {
    * no recorded user.
    */
   sshUser?: string;
-  /**
-   * Why a `pulumi up` last waited for old connections to close before updating the applications, such as "port 8080 to
-   * 9090".
-   */
-  pause?: string;
-  /** The password versions that each step of a database password rotation last set, as text; see secretVersions.ts. */
-  passwordRotationLabels: Partial<Record<PasswordRotationStep, string>>;
+  /** The reason for the last run of each one-time step that belongs to no server. */
+  labels: Partial<Record<(typeof CLUSTER_STEPS)[number], string>>;
   /**
    * The program's SSH public key, recorded at the start of the last run. For earlier ha-cluster versions, it is read from the Nova
    * key pair.
@@ -81,39 +56,19 @@ export interface Deployed {
    * exist.
    */
   bootstrappedGroups: string[];
-  /** The configuration files that each server last received, as one text bundle per server ID. */
-  bundles: Record<string, string>;
-  /**
-   * Who last changed each server's configuration, by server ID. Earlier ha-cluster versions did not record this; see author.ts.
-   */
-  configAuthors: Record<string, string>;
-  /** The temporary configuration files that each server last received during a two-step rollout, by server ID. */
-  temporaryConfigFiles: Record<string, string>;
-  /** IDs of the load balancers that got transitional backend settings in an earlier run; see backendTransition.ts. */
-  relaxedChecks?: string[];
+  /** The configuration that each server last received in full, by server ID. */
+  configs: Record<string, ServerConfig>;
+  /** The temporary configuration of the servers that are halfway through a two-step rollout, by server ID. */
+  temporaryConfigs: Record<string, ServerConfig>;
+  /** The last run of each step, by server ID. `relaxed-checks` pushes transitional backends to a load balancer. */
+  steps: Record<PushStep | "release" | "relaxed-checks", Record<string, DeployedStep>>;
   /** Names of the cloud resources that an interrupted run was creating. They may or may not exist. */
   pendingCreates: string[];
-  /** The events, such as a resize, that last forced a server's configuration push and health check, by server ID. */
-  pushTriggers: Record<string, string | undefined>;
-  /** The events that last forced a rerun of each step before the configuration push, by step and server ID. */
-  preliminaryPushTriggers: Record<StepBeforeConfigPush, Record<string, string | undefined>>;
   rollout: LastRollout;
   /** The application release that the last `pulumi up` deployed or tried to deploy, by application group. */
   releases: RecordedReleases;
   /** The release that was last uploaded to each application server, by server ID. */
   uploadedReleases: Record<string, string>;
-  /** The machine that received each release upload, by server ID: a Nova ID, or the host key of an existing host. */
-  releaseUploadMachineIds: Record<string, string>;
-  /** The script version on each server, by server ID. Undefined for scripts from an older ha-cluster version. */
-  scriptVersions: Record<string, string | undefined>;
-}
-
-/**
- * The name of the port that reserves a VIP. It is based on the address, so renaming a VIP changes nothing in Neutron.
- * Colons are replaced because they separate the parts of a URN.
- */
-export function vipPortName(address: string): string {
-  return `vip-${address.replaceAll(":", "-")}`;
 }
 
 export type PortName = "external" | "internal";
@@ -178,28 +133,14 @@ export interface DeployedServer {
   /** Whether the server's installed scripts can drain it before it is stopped or deleted. */
   supportsDecommission: boolean;
   /**
-   * The SSH user and key versions, encoded as in logins.ts. Absent if the server was last configured by an ha-cluster
+   * The SSH user and key versions, encoded as in login.ts. Absent if the server was last configured by an ha-cluster
    * version that did not record them.
    */
   user?: string;
-  /** The trailing shell comment of the last remote command that authorized a new SSH user or key. */
-  login?: string;
-  /** The trailing shell comment of the last remote command that revoked an SSH key. */
-  keyRevocationLabel?: string;
-  /** The trailing shell comment of the last remote command that added an SSH host key. */
-  hostKeyAdditionLabel?: string;
-  /** The trailing shell comment of the last remote command that removed old SSH host keys. */
-  hostKeyRemovalLabel?: string;
-  /** Why the server was last taken out of service, if ever: for a resize, a replacement or its removal. */
-  decommissionReason?: string;
-  /** The description of the server's last two-step change, such as "port 8080 to 9090", if there was one. */
-  transitionLabel?: string;
-  /**
-   * The trailing shell comment of the last remote command that made the server accept both old and new credentials.
-   * `revokePasswordsLabel` belongs to the command that revoked the old ones.
-   */
-  acceptPasswordsLabel?: string;
-  revokePasswordsLabel?: string;
+  /** The reason for the last run of each one-time step, such as "port 8080 to 9090". */
+  labels: Partial<Record<OneTimeServerStep, string>>;
+  /** Whether the server was taken out of service for removal, and has not returned to service since. */
+  isDecommissioned: boolean;
   /** The error from Nova or the Pulumi provider, if the last operation on the server failed. */
   failed?: string;
 }
@@ -232,30 +173,6 @@ export interface LastRollout {
   served?: ServedSite[];
   /** Fingerprints of the secrets in the stack file. Older ha-cluster versions did not record them. */
   secrets?: SecretFingerprints;
-}
-
-/** Who started a `pulumi up`, when, and from which checkout. */
-export interface RunAuthor {
-  /** The operator's user name and host name, such as `ann@admin1`. */
-  who: string;
-  /** The user's name in the Git configuration. */
-  name?: string;
-  /** The start time of the run in ISO 8601 format, to the second. */
-  at: string;
-  /** The checked-out commit. Absent outside a Git repository. */
-  commit?: string;
-  /**
-   * The commit's tree ID, which identifies the same content under a different commit. `committed` is the commit time in
-   * seconds.
-   */
-  tree?: string;
-  committed?: number;
-  /** Whether the checkout had uncommitted changes. */
-  changed?: boolean;
-  /** The Git blob ID of the stack file. */
-  file?: string;
-  /** The version of ha-cluster. Older releases did not record it. */
-  version?: string;
 }
 
 /**
@@ -294,10 +211,35 @@ export type ActiveSecretVersions = Record<keyof SecretVersions, SecretVersion[]>
  */
 export type PasswordRotationStep = "database-passwords" | "database-password";
 
+export const CLUSTER_STEPS = ["ports-pause", "database-passwords", "database-password"] as const;
+
 /**
- * The steps that run before a server receives its configuration files, in order. `adoption` saves the original
+ * The steps of a push, in order. Each is a Command named `<server ID>-<step>`. `adoption` saves the original
  * configuration of an existing host, and does not run on cloud servers.
  */
-export const STEPS_BEFORE_CONFIG_PUSH = ["scripts", "adoption", "secrets"] as const;
+export const PUSH_STEPS = ["scripts", "adoption", "secrets", "config"] as const;
 
-export type StepBeforeConfigPush = (typeof STEPS_BEFORE_CONFIG_PUSH)[number];
+export type PushStep = (typeof PUSH_STEPS)[number];
+
+/**
+ * The steps that run on a server only when they are due: adding and removing SSH keys and host keys, accepting and
+ * revoking passwords, installing a temporary configuration (`between`), and leaving service (`farewell`).
+ */
+export const ONE_TIME_SERVER_STEPS = [
+  "login",
+  "old-key",
+  "host-key",
+  "old-host-key",
+  "passwords",
+  "password",
+  "between",
+  "farewell",
+] as const;
+
+export type OneTimeServerStep = (typeof ONE_TIME_SERVER_STEPS)[number];
+
+/** The last run of a remote Command. */
+export interface DeployedStep extends CommandFacts {
+  /** The machine that it ran on: a Nova ID, or the host key of an existing host. */
+  machine?: string;
+}

@@ -1,30 +1,39 @@
-import type { Stack } from "./stack";
-import { ROLE_BY_COMPONENT_TYPE, type Role } from "../../core/plan/servers";
+import { ROLE_BY_COMPONENT_TYPE, type Role } from "../plan/servers";
 
-/** A resource in the output of `pulumi stack export --show-secrets`. */
-export interface DecryptedStateResource {
+/** One resource of a stack's state, as `pulumi stack export` prints it. */
+export interface StateResource {
   urn: string;
   type: string;
   id?: string;
   parent?: string;
+  provider?: string;
+  dependencies?: string[];
+  propertyDependencies?: Record<string, string[]>;
   inputs?: Record<string, unknown>;
   outputs?: Record<string, unknown>;
+  /** The resource has been replaced and is waiting to be deleted. */
   delete?: boolean;
+  /** The resource has been deleted and is waiting to be recreated. */
+  pendingReplacement?: boolean;
+  /** `pulumi state taint` has marked the resource for replacement. */
+  taint?: boolean;
+  /** Errors from the last create or update. The state records the new inputs even though the operation failed. */
+  initErrors?: string[];
   /** When the resource was created or last changed, in RFC 3339 format. */
   modified?: string;
 }
 
-/** Returns the output of `pulumi stack export`. Secrets stay encrypted without `--show-secrets`. */
-export function exportStackState(stack: Stack, ...options: "--show-secrets"[]): Promise<string> {
-  return stack.runOrThrow(["stack", "export", ...options, "--stack", stack.options.name]);
+/** An operation that was in progress when Pulumi was killed. */
+export interface PendingOperation {
+  type: string;
+  resource: StateResource;
 }
 
-export async function readDecryptedResources(stack: Stack): Promise<DecryptedStateResource[]> {
-  return parseStateResources(await exportStackState(stack, "--show-secrets"));
-}
-
-export function parseStateResources(text: string): DecryptedStateResource[] {
-  return (JSON.parse(text) as { deployment?: { resources?: DecryptedStateResource[] } }).deployment?.resources ?? [];
+/** The `deployment` of an export. Its other fields must be passed to `pulumi stack import` unchanged. */
+export interface ExportedDeployment {
+  resources?: StateResource[];
+  pending_operations?: PendingOperation[];
+  [other: string]: unknown;
 }
 
 export function getUrnType(urn: string): string {
@@ -42,13 +51,9 @@ export function getServerRoleFromUrn(urn: string): Role | undefined {
 }
 
 /** Returns the ID of the server that a resource belongs to, from the name of its parent component or its own name. */
-export function getResourceMachineId({
-  urn,
-  type,
-  parent,
-}: Pick<DecryptedStateResource, "urn" | "type" | "parent">): string {
+export function getResourceMachineId({ urn, type, parent }: Pick<StateResource, "urn" | "type" | "parent">): string {
   if (type === INSTANCE_TYPE || parent === undefined || getServerRoleFromUrn(parent) === undefined) {
-    return getUrnName(urn).replace(/-(copy|scripts|secrets|config|adoption|volume|internal|external)$/, "");
+    return getUrnName(urn).replace(/-(copy|scripts|secrets|config|adoption|volume|data|internal|external)$/, "");
   }
   return getUrnName(parent);
 }
@@ -56,6 +61,9 @@ export function getResourceMachineId({
 export const INSTANCE_TYPE = "openstack:compute/instance:Instance";
 export const VOLUME_TYPE = "openstack:blockstorage/volume:Volume";
 export const PORT_TYPE = "openstack:networking/port:Port";
+export const FLOATING_IP_TYPE = "openstack:networking/floatingIp:FloatingIp";
+export const CLUSTER_TYPE = "ha-cluster:index:Cluster";
+export const PROTECTION_TYPE = "ha-cluster:index:Protection";
 export const REMOTE_COMMAND_TYPE = "command:remote:Command";
 export const COPY_TO_REMOTE_TYPE = "command:remote:CopyToRemote";
 
@@ -66,16 +74,30 @@ export const COPY_TO_REMOTE_TYPE = "command:remote:CopyToRemote";
 const PULUMI_SIGNATURE_KEY = "4dabf18193072939515e22adb298388d";
 const PULUMI_SECRET_SIGNATURE = "1b47061264138c4ac30d75fd1eb44270";
 
-/** Replaces every secret wrapper in a value, at any depth, with its plaintext. */
+/** Replaces every secret in a value, at any depth, with its plaintext, or with undefined if it is encrypted. */
 export function unwrapSecrets(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(unwrapSecrets);
   if (typeof value !== "object" || value === null) return value;
   const { plaintext } = value as { plaintext?: unknown };
-  if (PULUMI_SIGNATURE_KEY in value && typeof plaintext === "string") return unwrapSecrets(JSON.parse(plaintext));
+  if (PULUMI_SIGNATURE_KEY in value)
+    return typeof plaintext === "string" ? unwrapSecrets(JSON.parse(plaintext)) : undefined;
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, unwrapSecrets(each)]));
 }
 
 /** Wraps a value as a secret, which `pulumi stack import` encrypts. The inverse of {@link unwrapSecrets}. */
 export function wrapSecret(value: unknown): unknown {
   return { [PULUMI_SIGNATURE_KEY]: PULUMI_SECRET_SIGNATURE, plaintext: JSON.stringify(value) };
+}
+
+/**
+ * The name of the port that reserves a VIP. It is based on the address, so renaming a VIP changes nothing in Neutron.
+ * Colons are replaced because they separate the parts of a URN.
+ */
+export function vipPortName(address: string): string {
+  return `vip-${address.replaceAll(":", "-")}`;
+}
+
+/** The resource name contains the private address, because a disassociated floating IP has no `fixedIp`. */
+export function floatingIpName(privateAddress: string): string {
+  return `floating-ip-${privateAddress}`;
 }

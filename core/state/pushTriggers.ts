@@ -15,11 +15,15 @@ export function computePushTrigger(
   isDue: boolean,
   { number, isComplete }: Pick<LastRollout, "number" | "isComplete">,
 ): string | undefined {
-  const known = previous?.split("; ") ?? [];
   const wanted = isComplete ? events : [...events, rerunReasonAfterInterruption(number)];
-  if (!isDue && wanted.every((each) => known.includes(each))) return previous;
+  if (!isDue && wanted.every((each) => includesPushEvent(previous, each))) return previous;
   const trigger = wanted.join("; ");
   return trigger === previous ? `${trigger}; again` : trigger;
+}
+
+/** Whether the push with this trigger came after the event. */
+export function includesPushEvent(trigger: string | undefined, event: string): boolean {
+  return trigger?.split("; ").includes(event) === true;
 }
 
 /**
@@ -29,3 +33,6 @@ export function computePushTrigger(
 export function rerunReasonAfterInterruption(number: number): string {
   return `rollout ${number} was cut`;
 }
+
+/** The reason recorded when a server is taken out of service for good. Stored in the state, so it must never change. */
+export const REMOVAL_REASON = "leaves";

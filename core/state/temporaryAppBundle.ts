@@ -1,10 +1,8 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
 import { renderAppEnvironment } from "../tiers/app/render/files";
-import { bundleFiles } from "../render/bundle";
-import { applyBundleDiff, fileInBundle } from "./files";
+import { bundleFiles, applyBundleDiff, fileInBundle } from "../render/bundle";
 import { renderAppSystemFiles } from "../tiers/app/render/server";
-
-const APP_ENV_FILE = "/etc/ha-cluster/app.env";
+import { APP_ENV_FILE, ServerConfig } from "./ServerFiles";
 
 /** Matches the lines of /etc/ha-cluster/app.env that set the database's host and ports. */
 const DATABASE_ENDPOINT_LINES = /^(DATABASE_(HOST|PORT|READ_PORT)=.*\n)+/m;
@@ -23,9 +21,8 @@ export function renderTemporaryAppBundle(
   previousPorts: readonly number[],
 ): string {
   const read = (path: string): string => fileInBundle(deployedBundle, path);
-  const readVariable = (name: string): string =>
-    new RegExp(`^${name}=(.*)$`, "m").exec(read(APP_ENV_FILE))?.[1] ?? "unknown";
-  const listenPort = new RegExp(`(?<=PORT=|--port |${node.internal}:)${readVariable("LISTEN_PORT")}\\b`, "g");
+  const { listener, database } = new ServerConfig(deployedBundle).appEndpoints;
+  const listenPort = new RegExp(`(?<=PORT=|--port |${node.internal}:)${listener?.port ?? "unknown"}\\b`, "g");
   const withPlannedPort = (path: string): string => read(path).replaceAll(listenPort, String(node.port));
   const [endpoint] = DATABASE_ENDPOINT_LINES.exec(renderAppEnvironment(node, plan.database))!;
   const redirects = previousPorts.map((from) => ({ from, to: node.port }));
@@ -35,7 +32,7 @@ export function renderTemporaryAppBundle(
     withPlannedPort("/etc/app/nginx.conf"),
     // The data stores share the internal VIP with the database.
     read("/etc/ha-cluster/environment").replaceAll(
-      `_HOST="${readVariable("DATABASE_HOST")}"`,
+      `_HOST="${database?.address ?? "unknown"}"`,
       `_HOST="${plan.internal.vip}"`,
     ),
     bundleFiles(renderAppSystemFiles(plan, node, redirects)),

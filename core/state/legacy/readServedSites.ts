@@ -1,5 +1,5 @@
-import { sortUnique } from "../base/sortUnique";
-import { HAPROXY_CONFIG_PATH, OWN_CONFIG_MARKER_PATH } from "../base/ownConfig";
+import { sortUnique } from "../../base/sortUnique";
+import { HAPROXY_CONFIG_PATH } from "../../base/ownConfig";
 import {
   describeOwnConfigSite,
   describeProtocol,
@@ -9,9 +9,10 @@ import {
   type ServedRoute,
   type ServedService,
   type ServedSite,
-} from "../plan/servedSite";
-import type { Deployed } from "./deployed";
-import { fileInBundle } from "./files";
+} from "../../plan/servedSite";
+import type { Deployed } from "../deployed";
+import { fileInBundle } from "../../render/bundle";
+import { ServerConfig } from "../ServerFiles";
 
 /*
  * Releases up to 0.2.0 did not record what they serve, so it is read back from their files. The patterns here describe
@@ -23,20 +24,18 @@ const EXTRA_LINE = /^(.*) # extraLines\n/gm;
 const SECONDS_PER_UNIT: Record<string, number> = { s: 1, m: 60, h: 3600 };
 
 /** Lists what the load balancers may be serving: several sites after an interrupted run, and none before the first. */
-export function readServedSites({ bundles, rollout }: Pick<Deployed, "bundles" | "rollout">): ServedSite[] {
-  const balancers = Object.values(bundles).filter((bundle) => bundle.includes(`==> ${HAPROXY_CONFIG_PATH} `));
+export function readServedSites({ configs, rollout }: Pick<Deployed, "configs" | "rollout">): ServedSite[] {
+  const balancers = Object.values(configs).filter((config) => config.has(HAPROXY_CONFIG_PATH));
   if (balancers.length === 0) return [];
   if (rollout.served) return rollout.served;
-  const hasOwnConfig = balancers.some((bundle) => fileInBundle(bundle, OWN_CONFIG_MARKER_PATH) !== "");
+  const hasOwnConfig = balancers.some(({ usesOwnConfig }) => usesOwnConfig);
   return listDistinctSites(hasOwnConfig ? [parseOwnConfigSite(balancers)] : balancers.map(parseSite));
 }
 
-function parseOwnConfigSite(bundles: readonly string[]): ServedSite {
+function parseOwnConfigSite(configs: readonly ServerConfig[]): ServedSite {
   return describeOwnConfigSite(
-    bundles
-      .flatMap((bundle) => [...readFile(bundle, "/etc/ha-cluster/listeners").matchAll(/^(\S+) (\d+)$/gm)])
-      .map(([, address, port]) => ({ address: address!, port: Number(port) })),
-    bundles.flatMap((bundle) =>
+    configs.flatMap(({ listeners }) => listeners),
+    configs.flatMap(({ bundle }) =>
       captureAll(bundle, /^==> (\/etc\/(?:haproxy|keepalived)\/\S+)/gm).map((path) =>
         readFile(bundle, path).replaceAll(/^.* # added by ha-cluster$/gm, ""),
       ),
@@ -44,7 +43,7 @@ function parseOwnConfigSite(bundles: readonly string[]): ServedSite {
   );
 }
 
-function parseSite(bundle: string): ServedSite {
+function parseSite({ bundle }: ServerConfig): ServedSite {
   const text = readFile(bundle, HAPROXY_CONFIG_PATH);
   const generated = text.replaceAll(EXTRA_LINE, "");
   const listSections = (kind: string): [name: string, body: string][] =>
