@@ -28,14 +28,15 @@ are_other_keys_gone() {
     grep -q "^[^ ]*$key_type" "$KEY_FILE.shown" && ! grep -qv "^[^ ]*$key_type" "$KEY_FILE.shown"
 }
 
-# wait_until COMMAND...: polls for up to 10 s, because sshd re-executes asynchronously after a reload.
+# wait_until COMMAND...: polls for up to 10 s, because sshd re-executes asynchronously after a reload. It backs off,
+# because OpenSSH 9.8 and later block an address that keeps leaving without a login (PerSourcePenalties).
 wait_until() {
-    local deadline
-    deadline=$(($(date +%s) + 10))
-    until "$@"; do
-        [ "$(date +%s)" -lt "$deadline" ] || return 1
-        sleep 0.2
+    local delay
+    for delay in 0 0.2 0.4 0.8 1.6 3 4; do
+        sleep $delay
+        ! "$@" || return 0
     done
+    return 1
 }
 
 # Since OpenSSH 9.8, sshd reads its host keys only at startup. Earlier versions read them for each connection.
