@@ -61,7 +61,7 @@ before(async () => {
     assertDone(await machine.push("load-balancer", "files", old.bundles[machine.name]!));
     await untilMaster(balancers[0]!, VIPS);
     const hostKey = await machine.output(`set -e
-      ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl reset-failed ssh; systemctl restart ssh
+      ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh
       useradd -m -s /bin/bash debian; mkdir ~debian/.ssh; echo '${publicKey}' >~debian/.ssh/authorized_keys
       echo 'debian ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/debian; echo "127.0.1.1 $(hostname)" >>/etc/hosts
       cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub`);

@@ -22,7 +22,7 @@ describe("SSH host key rotation", () => {
     site = Site.open();
     machine = await site.boot("app1", ["internal"]);
     await machine.output(
-      "ssh-keygen -qA && systemctl reset-failed ssh && systemctl start ssh && ssh-keygen -q -t ed25519 -N '' -f /root/me && install -d -m 0700 /root/.ssh && cp /root/me.pub /root/.ssh/authorized_keys",
+      "ssh-keygen -qA && systemctl start ssh && ssh-keygen -q -t ed25519 -N '' -f /root/me && install -d -m 0700 /root/.ssh && cp /root/me.pub /root/.ssh/authorized_keys",
     );
   });
   after(() => site.close());
@@ -110,7 +110,10 @@ describe("SSH host key rotation", () => {
     const { pkcs8, publicKey } = SECRETS.clientKey();
     const ssh = (hostKey: string) => ({ host: HOST, user: "root", privateKey: pkcs8, hostKey });
     const boot = () =>
-      machine.run("rm /etc/ssh/ssh_host_*; umask 077; cat >/etc/ssh/ssh_host_ed25519_key", first.privateKey);
+      machine.run(
+        "rm /etc/ssh/ssh_host_*; umask 077; cat >/etc/ssh/ssh_host_ed25519_key; systemctl restart ssh",
+        first.privateKey,
+      );
     const readOfferedFingerprints = () =>
       machine.output(`ssh-keyscan ${HOST} 2>/dev/null | ssh-keygen -lf - | cut -d ' ' -f 2`);
 

@@ -94,9 +94,7 @@ describe("authorizing SSH users and revoking their keys", () => {
   test("sshd accepts both client keys during a rotation, and only the new one afterwards", async () => {
     const secrets = new DerivedSecrets("of-the-tests-9xQ7-32-long-Lm4P-fGh2");
     const [old, now] = [1, 2].map((version) => secrets.clientKey(version)) as [KeyPair, KeyPair];
-    await machine.output(
-      "ssh-keygen -q -A && systemctl reset-failed ssh && systemctl start ssh && useradd -m -s /bin/bash debian",
-    );
+    await machine.output("ssh-keygen -q -A && systemctl start ssh && useradd -m -s /bin/bash debian");
     const options = "-o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR";
     const logsIn = async ({ privateKey }: KeyPair): Promise<boolean> => {
       const script = `umask 077; cat >/root/key; ssh -i /root/key -o IdentitiesOnly=yes ${options} debian@127.0.0.1 sudo -n id -u`;

@@ -18,7 +18,7 @@ describe("operators' SSH keys", () => {
     site = Site.open();
     machine = await site.boot("app1", ["internal"]);
     await machine.output(`ip addr add ${ADDRESS}/26 dev eth0 && useradd -m -s /bin/bash ${USER} && ssh-keygen -qA &&
-      systemctl reset-failed ssh && systemctl start ssh`);
+      systemctl start ssh`);
     for (const name of ["ann", "bob", "carl"]) {
       await machine.output(`ssh-keygen -q -t ed25519 -N '' -f /root/${name}`);
       keys[name] = (await machine.output(`cut -d ' ' -f 1,2 /root/${name}.pub`)).trim();
@@ -108,7 +108,7 @@ describe("sshd's connection limits", () => {
     site = Site.open();
     machine = await site.boot("app1", ["internal"]);
     await machine.output(`ip addr add ${ADDRESS}/26 dev eth0 && ip addr add 198.51.100.222/26 dev eth0 && ssh-keygen -qA &&
-      systemctl reset-failed ssh && systemctl start ssh`);
+      systemctl start ssh`);
   });
   after(() => site.close());
 
@@ -118,8 +118,9 @@ describe("sshd's connection limits", () => {
       my $from = sub { IO::Socket::INET->new(PeerAddr => "${ADDRESS}:22", LocalAddr => $_[0]) or die "$@" };
       my @idle = map { $from->("${ADDRESS}") } 1 .. 140;
       # sshd accepts connections in order, so it has handled all idle ones before it answers these.
-      my $count = 0;
-      for (1 .. 40) { my $line = readline($from->("198.51.100.222")) // ""; $count++ if $line =~ /^SSH-2/ }
+      # They stay open, because OpenSSH 9.8 and later block an address that keeps leaving without a login.
+      my @others = map { $from->("198.51.100.222") } 1 .. 40;
+      my $count = grep { (readline($_) // "") =~ /^SSH-2/ } @others;
       print "$count\\n"'`);
 
   test("140 idle connections from one address block other clients only until the limits are pushed", async () => {

@@ -31,8 +31,7 @@ describe("read-only checks over SSH before a change", () => {
     site = Site.open();
     machine = await site.boot("lb1", ["internal"]);
     const { publicKey } = secrets.clientKey(2);
-    await machine.output(`ip addr add ${ADDRESS}/26 dev eth0 && ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key && systemctl reset-failed ssh &&
-      systemctl start ssh && useradd -m -s /bin/bash debian && install -d -m 0700 -o debian ~debian/.ssh &&
+    await machine.output(`ip addr add ${ADDRESS}/26 dev eth0 && ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key && systemctl start ssh && useradd -m -s /bin/bash debian && install -d -m 0700 -o debian ~debian/.ssh &&
       echo 'debian ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/debian &&
       echo '${publicKey}' >~debian/.ssh/authorized_keys && chown debian ~debian/.ssh/authorized_keys`);
     hostKey = await machine.output("cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub");

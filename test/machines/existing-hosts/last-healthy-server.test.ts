@@ -66,7 +66,7 @@ async function bootHost(hostname: string, internal: string, ipv4?: string): Prom
     ${ipv4 ? `ip addr add ${ipv4}/27 dev eth0; ip route add default via 203.0.113.62` : ""}
     ip addr add ${internal}/25 dev ${ipv4 ? "eth1" : "eth0"}; rm -rf /opt/ha-cluster
     mkdir -p /root/.ssh; echo '${readFileSync(`${keyFile}.pub`, "utf8")}' >/root/.ssh/authorized_keys
-    ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl reset-failed ssh; systemctl start ssh
+    ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl start ssh
     cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub`);
   return { internal, user: "root", hostKey, ...(ipv4 && { hostname, release: "debian-12", external: { ipv4 } }) };
 }

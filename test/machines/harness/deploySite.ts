@@ -124,7 +124,7 @@ export const HA_CLUSTER = [process.execPath, join(ROOT, "cli/bin.js")];
 
 async function startSshd(machine: Machine, address: string): Promise<DeployTarget["servers"][number]> {
   const hostKey = await machine.output(`set -e
-    ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl reset-failed ssh; systemctl start ssh
+    ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl start ssh
     echo "127.0.1.1 $(hostname)" >>/etc/hosts
     cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub`);
   return { name: machine.name, address, hostKey };

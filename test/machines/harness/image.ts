@@ -5,12 +5,10 @@ import { execOrThrow } from "../../../clients/exec";
 import { LAB_SCRIPT } from "../../../clients/lab/lab";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 
-const DEFAULT_RELEASE = "debian-12";
-
 const CHOSEN_RELEASE = (["debian-12", "debian-13"] as const).find((each) => each === process.env["HA_CLUSTER_IMAGE"]);
 
 /** The operating system release of the test machines. */
-export const OS_RELEASE = CHOSEN_RELEASE ?? DEFAULT_RELEASE;
+export const OS_RELEASE = CHOSEN_RELEASE ?? "debian-13";
 
 /** The release of the machines that stand in for existing hosts. */
 export const HOST_RELEASE = CHOSEN_RELEASE ?? "debian-12";

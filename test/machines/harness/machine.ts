@@ -56,6 +56,11 @@ export class Machine {
     if (!bare) this.disableUnusedServices();
     if (enabled.length > 0) runSyncOrThrow("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
     this.write("/etc/cloud/cloud-init.disabled", "");
+    // Without cloud-init, sshd has no host key until a test generates one.
+    this.write(
+      "/etc/systemd/system/ssh.service.d/test.conf",
+      "[Unit]\nConditionPathExistsGlob=/etc/ssh/ssh_host_*_key\n",
+    );
     if (!bare) this.write(SMALL_MARIADB_FILE, "[mysqld]\ninnodb_buffer_pool_size = 128M\ninnodb_log_file_size = 96M\n");
     this.installScripts();
     this.start();

@@ -62,8 +62,7 @@ describe("an active load balancer with a full conntrack table", () => {
     [lb1, lb2] = await Promise.all([boot("lb1"), boot("lb2")]);
     const behind = await site.boot("app1", ["internal"]);
     await behind.output(`ip address add ${INTERNAL_SERVER}/26 dev eth0`);
-    for (const each of [lb1, behind])
-      await each.output("ssh-keygen -qA && systemctl reset-failed ssh && systemctl start ssh");
+    for (const each of [lb1, behind]) await each.output("ssh-keygen -qA && systemctl start ssh");
     const secrets = balancerSecretsBundle(await generateCertificate(lb1, "www"));
     const files = renderBalancerBundles({ ssh: { allowedFrom: [`${OPERATOR[0]!}/32`, `${OPERATOR[1]!}/128`] } });
     for (const [index, machine] of [lb1, lb2].entries()) {

@@ -61,7 +61,7 @@ async function bootHost(number: number): Promise<object> {
     ip route add default via 203.0.113.62
     useradd -m ops; echo 'ops ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ops
     mkdir ~ops/.ssh; echo '${readFileSync(`${keyFile}.pub`, "utf8")}' >~ops/.ssh/authorized_keys
-    ssh-keygen -q -t ecdsa -N '' -f /etc/ssh/ssh_host_ecdsa_key; systemctl reset-failed ssh; systemctl start ssh
+    ssh-keygen -q -t ecdsa -N '' -f /etc/ssh/ssh_host_ecdsa_key; systemctl start ssh
     systemd-run -q python3 -m http.server --bind ${internal} --directory /srv 8080
     cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ecdsa_key.pub`);
   return { hostname, release: "debian-12", external: { ipv4 }, internal, user: "ops", hostKey };

@@ -44,7 +44,7 @@ before(async () => {
     await allowSampleApp(machine);
     assertDone(await pushApp(machine, node));
     const hostKey = await machine.output(`set -e
-      ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl reset-failed ssh; systemctl start ssh
+      ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl start ssh
       useradd -m -s /bin/bash debian; mkdir ~debian/.ssh; echo '${publicKey}' >~debian/.ssh/authorized_keys
       echo 'debian ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/debian; echo "127.0.1.1 $(hostname)" >>/etc/hosts
       cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub`);
