@@ -42,9 +42,8 @@ export function selectAppServers(
   const servers = members.filter(({ id, name }) => server === undefined || server === id || server === name);
   if (servers.length === 0)
     throw new UsageError(`unknown server "${server!}". Choose one of: ${members.map(({ id }) => id).join(", ")}`);
-  const jumpHosts = machines.filter(({ role }) => role === "load-balancer").map(({ name }) => name);
   const configured = servers.filter(({ commands }) => commands.config !== undefined);
-  return { servers: configured.length > 0 ? configured : servers, sshAccess, jumpHosts };
+  return { servers: configured.length > 0 ? configured : servers, sshAccess };
 }
 
 /** Returns GROUP from the ID GROUP-DATACENTER-NUMBER, or GROUP-HOSTNAME for an existing host. */

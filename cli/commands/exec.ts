@@ -1,5 +1,5 @@
 import { setInterruptHandlers } from "../../clients/interruption";
-import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import { execInApp } from "../../operations/app/execInApp";
 import { execWithDeployKey } from "../../operations/deploy/deployRequests";
 import { addStackOptions } from "../options";

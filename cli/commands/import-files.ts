@@ -36,13 +36,13 @@ export const subcommand: Subcommand<ImportFilesCommandOptions> = {
     const stack = await openSelectedStack(options);
     const deployed = await readDeployedCluster(stack);
     if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
-    const { servers: group, jumpHosts } = selectAppServers(deployed, options);
+    const { servers: group } = selectAppServers(deployed, options);
     const servers = deployed.machines.filter((machine) => group.some((member) => member.name === machine.name));
     const fleet = openSshToDeployedServers(deployed);
     try {
       await importFiles(
         source,
-        { fleet, servers, jumpHosts, folder: folder! },
+        { fleet, servers, folder: folder! },
         { overwrite: options.overwrite ?? false, print: console.log, signal: interruptSignal },
       );
       return 0;

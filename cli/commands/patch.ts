@@ -1,5 +1,5 @@
 import { Option } from "commander";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import {
   setInterruptHandlers,
   interruptSignal,
@@ -102,7 +102,7 @@ interface PatchContext {
   stackName: string;
   deployed: DeployedCluster;
   servers: PatchTarget[];
-  fleet: Fleet;
+  fleet: SshClient;
 }
 
 async function patchServers(context: PatchContext, options: PatchOptions): Promise<number> {

@@ -2,7 +2,7 @@ import { formatProblem, formatProblems, addLegacyHintField } from "../../core/co
 import type { Secrets } from "../../core/config/spec";
 import { checkFirstIpv6Ports } from "../../core/diff/checks/hosts";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
-import { Fleet } from "../../clients/ssh/fleet";
+import { SshClient } from "../../clients/ssh/sshClient";
 import { awaitUnlessInterrupted } from "../../clients/interruption";
 import { readStackConfig } from "../../clients/pulumi/readStackConfig";
 import { validateAndPlan } from "../../core/plan/load";
@@ -67,7 +67,7 @@ async function runPreflightSubcommand(options: PreflightOptions): Promise<number
   if (unlistedPorts.length > 0) return printAndReturnExitCode(formatProblems(unlistedPorts, `stack ${name}`), 1);
   for (const warning of warnings) console.error(`warning:\n${formatProblem(warning)}`);
   const expected = getHostRequirements(spec, spec.machines, plan);
-  const fleet = Fleet.fromOutputs(getPlannedSshAccess(plan, secrets));
+  const fleet = new SshClient(getPlannedSshAccess(plan, secrets));
   try {
     if (options.diff) return await printHostFileDiffs(fleet, plan, secrets);
     const appHosts = await awaitUnlessInterrupted(inspectAppHosts(fleet, expected.applications));
@@ -88,7 +88,7 @@ async function runPreflightSubcommand(options: PreflightOptions): Promise<number
 }
 
 /** Prints how the first deployment would change each host's files, in rollout order and without passwords. */
-async function printHostFileDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<number> {
+async function printHostFileDiffs(fleet: SshClient, plan: Plan, secrets: Secrets): Promise<number> {
   const { samples } = readNodeFiles();
   const hosts = await awaitUnlessInterrupted(
     Promise.all(

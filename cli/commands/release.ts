@@ -1,4 +1,4 @@
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
 import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
@@ -78,7 +78,7 @@ async function runWithStack(options: ReleaseOptions): Promise<number> {
     const servers = results.filter((result) => typeof result !== "string");
     if (options.to === undefined || servers.length === 0) return printReleases(results, options.json);
     const rotation = new RotationReader(
-      fleet.listServers("load-balancer").map((name) => () => fleet.runOrThrow(name, SHOW_ROTATION_COMMAND)),
+      (deployed.sshAccess.jumpHosts ?? []).map((name) => () => fleet.runOrThrow(name, SHOW_ROTATION_COMMAND)),
       (text) => console.error(`warning: ${text}`),
     );
     return await switchRelease(servers, errors, options.to, rotation, async ({ name }, release) => {
@@ -108,7 +108,7 @@ function printReleases(results: readonly (ServerReleases | string)[], asJson = f
 }
 
 /** Returns the application releases installed on a server, or an error message. */
-async function listReleases(fleet: Fleet, { name }: DeployedMachine): Promise<ServerReleases | string> {
+async function listReleases(fleet: SshClient, { name }: DeployedMachine): Promise<ServerReleases | string> {
   const { code, stdout, stderr } = await fleet.run(name, `${SERVER_SCRIPTS_DIR}/switch-release.sh --list`);
   return code === 0 ? parseServerReleases(name, stdout) : `${name}: ${stderr.trim() || `ssh exited with code ${code}`}`;
 }

@@ -1,10 +1,10 @@
-import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import { setInterruptHandlers } from "../../clients/interruption";
-import { runSshSession } from "../../clients/ssh/sshSession";
 import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
 import { notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
+import { withSshAgent } from "../../clients/ssh/withSshAgent";
 
 interface SshOptions extends StackSelection {
   tty?: boolean;
@@ -47,6 +47,9 @@ async function runSshSubcommand(options: SshOptions, [name, ...args]: string[]):
     );
   // A signal ends the SSH session at once, so suppress the default "finishing the current step" message.
   setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
-  const jumpHosts = machines.filter(({ role }) => role === "load-balancer").map((machine) => machine.name);
-  return runSshSession(sshAccess, { server, command, jumpHosts, forceTty: options.tty });
+  return withSshAgent(sshAccess, async (ssh) => {
+    const failure = await ssh.connect(server);
+    if (failure !== undefined) throw new Error(`Cannot connect to ${server}: ${failure}`);
+    return ssh.runOnTerminal(server, command, options.tty);
+  });
 }

@@ -1,10 +1,10 @@
-import { Fleet, type FleetOptions } from "../ssh/fleet";
 import type { Stack } from "./stack";
 import { type SshAccess, buildSshAccess } from "./sshAccess";
 import type { StateResource, ExportedDeployment } from "../../core/state/resources";
 import { parseDeployedState } from "../../core/state/parseState";
 import type { Deployed } from "../../core/state/deployed";
 import type { DeployedInventory, DeployedPort, DeployedMachine } from "../../core/state/inventory";
+import { SshClient, type SshClientOptions } from "../ssh/sshClient";
 
 export type { DeployedMachine, DeployedPort } from "../../core/state/inventory";
 
@@ -21,12 +21,13 @@ export async function readDeployedCluster(stack: Stack): Promise<DeployedCluster
 export function parseDeployedCluster(resources: readonly StateResource[]): Deployed & DeployedCluster {
   const deployed = parseDeployedState(resources);
   const connections = new Map(deployed.sshServers?.map(({ name, connection }) => [name, connection]));
-  return { ...deployed, sshAccess: buildSshAccess(connections) };
+  const jumpHosts = deployed.sshServers?.filter(({ role }) => role === "load-balancer").map(({ name }) => name);
+  return { ...deployed, sshAccess: { ...buildSshAccess(connections), jumpHosts } };
 }
 
 /** Opens SSH access to the servers, using the connections recorded in the state. */
-export function openSshToDeployedServers({ sshAccess, urls = [] }: DeployedCluster, options?: FleetOptions): Fleet {
-  return Fleet.fromOutputs({ ...sshAccess, urls, vips: {}, servers: {}, listeners: {} }, options);
+export function openSshToDeployedServers({ sshAccess }: DeployedCluster, options?: SshClientOptions): SshClient {
+  return new SshClient(sshAccess, options);
 }
 
 /** Returns the output of `pulumi stack export`. Secrets stay encrypted without `--show-secrets`. */

@@ -1,9 +1,15 @@
-import type { ClusterOutputs } from "../ssh/fleet";
 import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
 import type { RecordedSshConnection } from "../../core/state/inventory";
 
-/** The SSH commands, private key and host keys needed to log in to the servers. */
-export type SshAccess = Pick<ClusterOutputs, "ssh" | "sshPrivateKey" | "sshKnownHosts">;
+/** What is needed to log in to the servers. */
+export interface SshAccess {
+  /** Each server's SSH command, by host name. */
+  ssh: Record<string, string>;
+  sshPrivateKey: string;
+  sshKnownHosts: string[];
+  /** The load balancers, which can stand in for a jump host that is down. */
+  jumpHosts?: readonly string[];
+}
 
 /**
  * Builds SSH access from the connections of the last deployment, regardless of the current stack outputs.

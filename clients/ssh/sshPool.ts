@@ -6,9 +6,9 @@ import { text } from "node:stream/consumers";
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
-import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
-import { parseSshTimeout } from "./fleet";
+import { toOpenSshPrivateKey, sshFingerprint } from "../../core/secrets/openssh";
 import type { RecordedSshConnection } from "../../core/state/inventory";
+import { readSshTimeout } from "./sshTimeout";
 
 export interface SshServer {
   name: string;
@@ -16,18 +16,36 @@ export interface SshServer {
   connection: RecordedSshConnection;
 }
 
+const FIRST_BOOT_KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
+
+/** A new server may still present the temporary host key from its user data. */
+type PoolConnection = RecordedSshConnection & { firstBootFingerprint?: string };
+
 /**
- * SSH connections inside this process. Unlike a `Fleet`, they put no key on disk, end when the process is killed, and
- * do not keep it alive, so wait for them with {@link keepProcessAlive}.
+ * SSH connections inside this process, for the Pulumi program and the operation lock. Unlike those of an `SshClient`,
+ * they put no key on disk, end when the process is killed, and do not keep it alive, so wait for them with
+ * {@link keepProcessAlive}.
  */
 export class SshPool {
   private readonly clients = new Map<string, Promise<Client>>();
   private readonly sockets = new Set<Duplex>();
-  private readonly timeoutSeconds = parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"]);
+  private readonly clientsAtFirstBoot = new WeakSet<Client>();
+  private readonly timeoutSeconds = readSshTimeout();
   private isClosed = false;
 
-  /** @param servers their load balancers stand in for a jump host that is down */
-  constructor(private readonly servers: readonly SshServer[]) {}
+  /**
+   * @param servers their load balancers stand in for a jump host that is down
+   * @param keepaliveInterval in milliseconds. If set, the connections keep the process alive until {@link close}.
+   */
+  constructor(
+    private readonly servers: readonly SshServer[],
+    private readonly keepaliveInterval = 0,
+  ) {}
+
+  /** Logs in, and returns whether the server presented its first-boot host key. */
+  async hasFirstBootKey(connection: PoolConnection): Promise<boolean> {
+    return this.clientsAtFirstBoot.has(await this.getClient(connection));
+  }
 
   /** Starts a command as root. `disconnect` drops a connection that has stopped responding. */
   async start(
@@ -51,6 +69,23 @@ export class SshPool {
     }
   }
 
+  /** Runs a command as root, and returns its output. Throws with its error output if it fails. */
+  async run(
+    connection: RecordedSshConnection,
+    command: string,
+    input = "",
+    seconds = 6 * this.timeoutSeconds,
+  ): Promise<string> {
+    const { channel } = await this.start(connection, command);
+    let output = "";
+    channel.setEncoding("utf8").on("data", (chunk: string) => (output += chunk));
+    channel.end(input);
+    const closed = new Promise((resolve) => channel.on("close", resolve));
+    const [code, stderr] = await limitTime(Promise.all([closed, text(channel.stderr)]), seconds);
+    if (code !== 0) throw new Error(stderr.trim() || "the connection was closed");
+    return output;
+  }
+
   /** Runs a short command as root on several servers. Returns the output of each, and a message for each failure. */
   async runOnAll(
     command: string,
@@ -59,20 +94,12 @@ export class SshPool {
   ): Promise<{ outputs: Map<string, string>; errors: string[] }> {
     const outputs = new Map<string, string>();
     const errors: string[] = [];
-    const runs = servers.map(async ({ name, connection }) => {
-      try {
-        const { channel } = await this.start(connection, command);
-        let output = "";
-        channel.setEncoding("utf8").on("data", (chunk: string) => (output += chunk));
-        channel.end(input);
-        const closed = new Promise((resolve) => channel.on("close", resolve));
-        const [code, stderr] = await limitTime(Promise.all([closed, text(channel.stderr)]), 6 * this.timeoutSeconds);
-        if (code !== 0) throw new Error(stderr.trim() || "the connection was closed");
-        outputs.set(name, output);
-      } catch (error) {
-        errors.push(`${name}: ${(error as Error).message}`);
-      }
-    });
+    const runs = servers.map(({ name, connection }) =>
+      this.run(connection, command, input).then(
+        (output) => outputs.set(name, output),
+        (error: unknown) => errors.push(`${name}: ${(error as Error).message}`),
+      ),
+    );
     await keepProcessAlive(Promise.all(runs));
     return { outputs, errors: errors.sort() };
   }
@@ -82,7 +109,7 @@ export class SshPool {
     for (const socket of this.sockets) socket.destroy();
   }
 
-  private getClient(connection: RecordedSshConnection): Promise<Client> {
+  private getClient(connection: PoolConnection): Promise<Client> {
     const key = `${connection.user}@${connection.host}:${connection.port ?? 22}`;
     const known = this.clients.get(key);
     if (known) return known;
@@ -95,18 +122,28 @@ export class SshPool {
     return client;
   }
 
-  private async logIn(connection: RecordedSshConnection): Promise<Client> {
+  private async logIn(connection: PoolConnection): Promise<Client> {
     const sock = await this.openSocket(connection);
     const client = new (await import("ssh2")).Client().on("error", () => sock.destroy());
     const [type, key = ""] = connection.hostKey.trim().split(/\s+/);
     const serverHostKey = type === "ssh-rsa" ? ["rsa-sha2-512", "rsa-sha2-256", type] : [type];
+    if (connection.firstBootFingerprint !== undefined)
+      serverHostKey.push(...FIRST_BOOT_KEY_TYPES.filter((each) => each !== type));
+    const verifyHostKey = (presented: Buffer): boolean => {
+      const fingerprint = sshFingerprint(presented);
+      if (fingerprint === connection.firstBootFingerprint) this.clientsAtFirstBoot.add(client);
+      if (this.clientsAtFirstBoot.has(client) || presented.equals(Buffer.from(key, "base64"))) return true;
+      client.emit("error", new Error(`${connection.host}: host key mismatch, the server presented ${fingerprint}`));
+      return false;
+    };
     try {
       client.connect({
         sock,
         username: connection.user,
         privateKey: convertPrivateKey(connection.privateKey),
         algorithms: { serverHostKey: serverHostKey as ServerHostKeyAlgorithm[] },
-        hostVerifier: (presented: Buffer) => presented.equals(Buffer.from(key, "base64")),
+        hostVerifier: verifyHostKey,
+        keepaliveInterval: this.keepaliveInterval,
         // The library's timer would keep the process alive.
         readyTimeout: 0,
       });
@@ -137,9 +174,9 @@ export class SshPool {
     const others = this.servers.filter(
       ({ role, connection }) => role === "load-balancer" && !connection.proxy && connection.host !== usual.host,
     );
-    return this.getClient(usual).catch(() =>
+    return this.getClient(usual).catch((error: unknown) =>
       Promise.any(others.map(({ connection }) => this.getClient(connection))).catch(() => {
-        throw new Error("no jump host is reachable");
+        throw new Error(`no jump host is reachable: ${(error as Error).message}`);
       }),
     );
   }

@@ -8,6 +8,7 @@ import { type ConfigLine, splitConfigLines } from "../../core/base/configLine";
 import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH } from "../../core/base/ownConfig";
 import { readScript } from "../../core/scripts/readNodeFiles";
 import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/hostConfig";
+import { readSshTimeout } from "../../clients/ssh/sshTimeout";
 
 /** A hand-built load balancer, including its passwords. keepalived's includes are expanded in place. */
 export interface FoundLoadBalancer extends HostConfig {
@@ -31,7 +32,16 @@ export async function readLoadBalancerOverSsh(
   keyFile: string,
   configFile?: string,
 ): Promise<FoundLoadBalancer> {
-  const options = ["-i", keyFile, "-o", "IdentitiesOnly=yes", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20"];
+  const options = [
+    "-i",
+    keyFile,
+    "-o",
+    "IdentitiesOnly=yes",
+    "-o",
+    "BatchMode=yes",
+    "-o",
+    `ConnectTimeout=${readSshTimeout(20)}`,
+  ];
   const args = [...(configFile === undefined ? [] : ["-F", configFile]), ...options, "--", destination];
   const input = ["describe-host.sh", "load-balancer-config.sh"]
     .map((name) => readScript(join(PACKAGE_ROOT, "core", "scripts", "preflight", name)))

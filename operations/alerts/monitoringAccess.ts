@@ -1,5 +1,5 @@
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { quoteForShell } from "../../core/base/shell";
 import { MONITORING_PORTS, hasAlerts } from "../../core/tiers/monitoring/monitoring";
@@ -13,7 +13,7 @@ export interface MonitoringAccess {
 
 /** Returns undefined if the cluster was deployed without `monitoring.alerts`. */
 export function findMonitoring(
-  fleet: Pick<Fleet, "run">,
+  fleet: Pick<SshClient, "run">,
   { machines }: Pick<DeployedCluster, "machines">,
 ): MonitoringAccess | undefined {
   const balancers = machines.filter(({ files }) => hasAlerts(files)).map(({ name }) => name);

@@ -5,6 +5,4 @@ export interface AppServerAccess {
   /** The host name and the deployed files of each server. */
   servers: { name: string; files: readonly { path: string; text: string }[] }[];
   sshAccess: SshAccess;
-  /** The host names of the load balancers. */
-  jumpHosts: string[];
 }

@@ -1,11 +1,11 @@
 import { isatty } from "node:tty";
-import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import { quoteForShell } from "../../core/base/shell";
-import { runSshSession, ServerUnreachableError } from "../../clients/ssh/sshSession";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { AppServerAccess } from "./appServerAccess";
 import { getOperatorName } from "../../clients/git";
 import { toShellWord } from "../../core/diff/author";
+import { withSshAgent } from "../../clients/ssh/withSshAgent";
 
 const EXEC_SCRIPT = `${SERVER_SCRIPTS_DIR}/exec-over-ssh.sh`;
 const OUTDATED_SCRIPTS_MESSAGE = "The scripts on this server are too old for ha-cluster exec. Run: pulumi up";
@@ -16,7 +16,7 @@ const OUTDATED_SCRIPTS_MESSAGE = "The scripts on this server are too old for ha-
  *
  * @returns the command's exit code
  */
-export async function execInApp({ servers, sshAccess, jumpHosts }: AppServerAccess, args: string[]): Promise<number> {
+export async function execInApp({ servers, sshAccess }: AppServerAccess, args: string[]): Promise<number> {
   const words = (args.length > 0 ? args : ["bash"]).map(quoteForShell).join(" ");
   const operator = toShellWord(getOperatorName());
   const command = [
@@ -27,13 +27,12 @@ export async function execInApp({ servers, sshAccess, jumpHosts }: AppServerAcce
   ];
   // A remote terminal would merge stderr into stdout, and alter redirected data.
   const forceTty = [0, 1, 2].every(isatty);
-  for (const { name: server } of servers) {
-    try {
-      return await runSshSession(sshAccess, { server, command, jumpHosts, forceTty, throwsIfUnreachable: true });
-    } catch (error) {
-      if (!(error instanceof ServerUnreachableError)) throw error;
-      console.error(`Cannot connect to ${server}: ${error.message}`);
+  return withSshAgent(sshAccess, async (ssh) => {
+    for (const { name } of servers) {
+      const failure = await ssh.connect(name);
+      if (failure === undefined) return ssh.runOnTerminal(name, command, forceTty);
+      console.error(`Cannot connect to ${name}: ${failure}`);
     }
-  }
-  throw new Error("The command did not run, because no selected server is reachable. Run: ha-cluster verify");
+    throw new Error("The command did not run, because no selected server is reachable. Run: ha-cluster verify");
+  });
 }

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from "node:util";
 import { quoteForShell } from "../../core/base/shell";
-import { readSshLines } from "../../clients/ssh/sshSession";
 import { type LogEntry, printMergedLogs } from "../logs/printMergedLogs";
 import type { AppServerAccess } from "./appServerAccess";
+import { withSshAgent } from "../../clients/ssh/withSshAgent";
 
 export interface AppLogOptions {
   follow?: boolean;
@@ -32,14 +32,12 @@ const APP_UNIT_PATTERN = /^\/etc\/systemd\/system\/(app(?!-agent\.)(?:-[\w-]+)?)
  *
  * @returns whether the logs of all servers were read
  */
-export function printAppLogs(
-  { servers, sshAccess, jumpHosts }: AppServerAccess,
-  options: AppLogOptions,
-): Promise<boolean> {
-  return printJournals(servers, options.follow === true, ({ name: server, files }, signal) => {
-    const command = [buildJournalCommand(files, options)];
-    return readSshLines(sshAccess, { server, jumpHosts, command, throwsIfUnreachable: true }, signal);
-  });
+export function printAppLogs({ servers, sshAccess }: AppServerAccess, options: AppLogOptions): Promise<boolean> {
+  return withSshAgent(sshAccess, (ssh) =>
+    printJournals(servers, options.follow === true, ({ name, files }, signal) =>
+      ssh.readLines(name, buildJournalCommand(files, options), signal),
+    ),
+  );
 }
 
 /** Like {@link printAppLogs}, for any source of `journalctl --output=json` lines. */

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
 import { createGzip } from "node:zlib";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
-import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { type SshClient, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import type { DatabaseEngine } from "../../core/tiers/database/engine";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import {
@@ -40,7 +40,7 @@ export interface ImportOptions {
 
 /** Finds the database engine and the servers to import a dump into. Also works for a stack without backups. */
 export async function findImportTarget(
-  fleet: Pick<Fleet, "run">,
+  fleet: Pick<SshClient, "run">,
   machines: readonly BackupServer[],
   database: string,
 ): Promise<ImportTarget> {
@@ -49,7 +49,7 @@ export async function findImportTarget(
   if (!deployed) throw new Error("This stack has no database servers. Add `database` to it and run pulumi up.");
   const outdated = "the scripts installed on this server are too old for this import. Run pulumi up first.";
   const script = `grep -qs IMPORT_SETUP ${SERVER_SCRIPTS_DIR}/import.sh || { echo '${outdated}' >&2; exit 1; }; ${SERVER_SCRIPTS_DIR}/backup.sh --engine ${deployed.name}`;
-  const nodes = scopeNodesToDatabase(database, await queryBackupNodeStatuses(fleet, machines, servers, script));
+  const nodes = scopeNodesToDatabase(database, await queryBackupNodeStatuses(fleet, servers, script));
   return { database, engine: deployed.engine, nodes, hasBackups: servers.some(hasBackups) };
 }
 

@@ -1,6 +1,11 @@
-import { runViaAnyJumpHost, type ServerSshRoute } from "../../clients/ssh/anyJumpHost";
 import type { ExecResult } from "../../clients/exec";
-import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import {
+  type SshClient,
+  SSH_FAILURE_EXIT_CODE,
+  FIRST_COMMAND,
+  LONG_COMMAND,
+  type SshScriptOptions,
+} from "../../clients/ssh/sshClient";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { sortUnique } from "../../core/base/sortUnique";
 import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/files";
@@ -20,7 +25,7 @@ export interface BackupNode {
    * `shut` (application connections are blocked; `shut NAME` for an additional database).
    */
   flags: string[];
-  run: ServerSshRoute["run"];
+  run: (args: string, streams?: Pick<SshScriptOptions, "input" | "echo">) => Promise<ExecResult>;
 }
 
 export interface BackupNodes {
@@ -50,7 +55,7 @@ export function listStoresWithBackups(machines: readonly BackupServer[]): string
  * @throws if backups are not configured
  */
 export async function queryBackupNodes(
-  fleet: Pick<Fleet, "run">,
+  fleet: Pick<SshClient, "run">,
   machines: readonly BackupServer[],
   store?: string,
 ): Promise<BackupNodes> {
@@ -64,21 +69,22 @@ export async function queryBackupNodes(
     throw new Error(
       "This cluster has no backups. Add `backup` to the stack file (docs/backups.md), then run: pulumi up",
     );
-  const nodes = await queryBackupNodeStatuses(fleet, machines, servers, `${SERVER_SCRIPTS_DIR}/backup.sh`);
+  const nodes = await queryBackupNodeStatuses(fleet, servers, `${SERVER_SCRIPTS_DIR}/backup.sh`);
   return { ...(store !== undefined && { store }), ...nodes };
 }
 
 /** Reads each server's backup status flags over SSH. `script` is the backup.sh command, without a subcommand. */
 export async function queryBackupNodeStatuses(
-  fleet: Pick<Fleet, "run">,
-  machines: readonly BackupServer[],
+  fleet: Pick<SshClient, "run">,
   servers: readonly BackupServer[],
   script: string,
 ): Promise<BackupNodes> {
   const queryNode = async (name: string): Promise<BackupNode | string> => {
-    const { firstResult, run } = await runViaAnyJumpHost(fleet, machines, name, `${script} part`);
-    if (firstResult.code !== 0) return `Cannot query ${name}: ${firstResult.stderr.trim()}`;
-    return { name, flags: firstResult.stdout.split("\n"), run: (args, streams) => run(`${script} ${args}`, streams) };
+    const { code, stdout, stderr } = await fleet.run(name, `${script} part`, FIRST_COMMAND);
+    if (code !== 0) return `Cannot query ${name}: ${stderr.trim()}`;
+    const run: BackupNode["run"] = (args, streams) =>
+      fleet.run(name, `${script} ${args}`, { ...LONG_COMMAND, ...streams });
+    return { name, flags: stdout.split("\n"), run };
   };
   const all = await Promise.all(servers.map(({ name }) => queryNode(name)));
   return {

@@ -1,5 +1,5 @@
 import { readShellConstant } from "../../core/base/shell";
-import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import {
   runBackupCommand,
   runBackupCommandOnAll,

@@ -1,4 +1,4 @@
-import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import type { BackupSnapshot } from "./list";
 import {
   BackupCommandError,

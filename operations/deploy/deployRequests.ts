@@ -1,32 +1,21 @@
 import { isatty } from "node:tty";
-import { exec } from "../../clients/exec";
-import { readSshOutput, runSshOnTerminal, summarizeSshErrors } from "../../clients/ssh/sshSession";
+import { summarizeSshErrors } from "../../clients/ssh/sshClient";
 import { parseServerReleases, type ServerReleases } from "../../core/tiers/app/runningRelease";
 import { type AppLogOptions, DEFAULT_LOG_LINES, printJournals, toJournalTime } from "../app/printAppLogs";
 import type { ConnectedServer } from "./connectToGroup";
 
 // The requests of a deploy key that need no lock; see deploy-request.sh.
 
-/** A shared connection would outlive an interrupted ssh, and keep the remote command running. */
-const OWN_CONNECTION = ["-o", "ControlPath=none"];
-
 /** Returns the releases on a server, or an error message. */
-export async function listWithDeployKey({ name, sshOptions }: ConnectedServer): Promise<ServerReleases | string> {
-  const { code, stdout, stderr } = await exec("ssh", [...sshOptions, name, "list"]);
+export async function listWithDeployKey({ name, ssh }: ConnectedServer): Promise<ServerReleases | string> {
+  const { code, stdout, stderr } = await ssh.exec(name, "list");
   return code === 0 ? parseServerReleases(name, stdout) : `${name}: ${summarizeSshErrors(stderr)}`;
 }
 
 /** Runs a command, or a shell if `args` is empty, and returns its exit code. */
-export function execWithDeployKey({ name, sshOptions }: ConnectedServer, args: readonly string[]): Promise<number> {
+export function execWithDeployKey({ name, ssh }: ConnectedServer, args: readonly string[]): Promise<number> {
   const command = (args.length > 0 ? args : ["bash"]).map(encodeArgument);
-  return runSshOnTerminal([
-    ...sshOptions,
-    ...OWN_CONNECTION,
-    [0, 1, 2].every(isatty) ? "-t" : "-T",
-    name,
-    "exec",
-    ...command,
-  ]);
+  return ssh.runOnTerminal(name, ["exec", ...command], [0, 1, 2].every(isatty));
 }
 
 /** Returns whether the logs of all servers were read. */
@@ -36,9 +25,7 @@ export function printLogsWithDeployKey(
 ): Promise<boolean> {
   const count = lines ?? (since === undefined ? DEFAULT_LOG_LINES[follow ? "follow" : "once"] : "all");
   const request = `logs ${follow} ${count} ${encodeArgument(toJournalTime(since ?? ""))}`;
-  return printJournals(servers, follow, ({ name, sshOptions }, signal) =>
-    readSshOutput([...sshOptions, ...OWN_CONNECTION, name, request], signal),
-  );
+  return printJournals(servers, follow, ({ name, ssh }, signal) => ssh.readLines(name, request, signal));
 }
 
 function encodeArgument(text: string): string {

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { setMaxListeners } from "node:events";
 import { createInterface } from "node:readline";
 import { awaitUnlessInterrupted, interruptSignal } from "../../clients/interruption";
-import { summarizeSshErrors } from "../../clients/ssh/sshSession";
+import { summarizeSshErrors } from "../../clients/ssh/sshClient";
 import { parseServerReleases, type ServerReleases } from "../../core/tiers/app/runningRelease";
 import type { ConnectedServer } from "./connectToGroup";
 
@@ -40,8 +40,8 @@ export async function withDeploySessions<T>(
   }
 }
 
-async function openSession({ name, sshOptions }: ConnectedServer, closing: AbortController): Promise<DeploySession> {
-  const ssh = spawn("ssh", [...sshOptions, name, "session"], { detached: true, signal: closing.signal });
+async function openSession({ name, ssh: client }: ConnectedServer, closing: AbortController): Promise<DeploySession> {
+  const ssh = spawn("ssh", [...client.sshArguments(name), "session"], { detached: true, signal: closing.signal });
   let errors = "";
   ssh.stderr.setEncoding("utf8").on("data", (text: string) => (errors += text));
   // A lost connection is reported when the output ends.
@@ -84,5 +84,5 @@ async function openSession({ name, sshOptions }: ConnectedServer, closing: Abort
     const heartbeat = setInterval(() => ssh.stdin.write("\n"), HEARTBEAT_MS).unref();
     void closed.then(() => clearInterval(heartbeat));
   }
-  return { ...parseServerReleases(name, status), sshOptions, isUnsettled: /^unsettled$/m.test(status), run };
+  return { ...parseServerReleases(name, status), ssh: client, isUnsettled: /^unsettled$/m.test(status), run };
 }

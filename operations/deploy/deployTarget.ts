@@ -4,7 +4,7 @@ import { DEPLOY_SETTINGS_FILE, type DeploySettings } from "../../core/tiers/app/
 import type { AppServerAccess } from "../app/appServerAccess";
 import { ServerFiles } from "../../core/state/ServerFiles";
 
-// The values end up in an ssh configuration file, so the patterns are strict.
+// The values end up in ssh's arguments and files, so the patterns are strict.
 const nameSchema = z.string().regex(/^[A-Za-z0-9][\w.-]*$/);
 const hostsSchema = z
   .array(
@@ -27,7 +27,7 @@ export type DeployTarget = z.infer<typeof targetSchema>;
 
 export const EXPORT_HINT = "Ask the operator for a current target file, from: ha-cluster deploy --export";
 
-export function createDeployTarget({ servers, jumpHosts, sshAccess }: AppServerAccess): DeployTarget {
+export function createDeployTarget({ servers, sshAccess }: AppServerAccess): DeployTarget {
   const settings = new ServerFiles(servers.flatMap(({ files }) => files)).readJson(DEPLOY_SETTINGS_FILE);
   if (!settings) throw new Error("The group has no deploy keys. Set appServers.<name>.deployKeys, and run: pulumi up");
   const describeHost = (name: string): DeployTarget["servers"] => {
@@ -38,7 +38,7 @@ export function createDeployTarget({ servers, jumpHosts, sshAccess }: AppServerA
   return {
     version: 1,
     group: (settings as DeploySettings).group,
-    loadBalancers: jumpHosts.flatMap(describeHost),
+    loadBalancers: (sshAccess.jumpHosts ?? []).flatMap(describeHost),
     servers: servers.flatMap(({ name }) => describeHost(name)),
   };
 }

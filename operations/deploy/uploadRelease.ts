@@ -1,5 +1,4 @@
 import { exec } from "../../clients/exec";
-import { quoteForShell } from "../../core/base/shell";
 import type { ConnectedServer } from "./connectToGroup";
 import { DeployStepError } from "./deploySession";
 import type { LocalRelease } from "./readLocalRelease";
@@ -7,12 +6,12 @@ import type { LocalRelease } from "./readLocalRelease";
 const UPLOAD_TIMEOUT_MS = 3600_000;
 
 /** Makes the server's upload folder match the release, and describes what was sent. */
-export async function uploadRelease({ name, sshOptions }: ConnectedServer, release: LocalRelease): Promise<string> {
+export async function uploadRelease({ name, ssh }: ConnectedServer, release: LocalRelease): Promise<string> {
   const args = [
     // Compare checksums, because a fresh checkout has new times on all files, and a reproducible build on none.
     ...["--recursive", "--links", "--times", "--checksum", "--compress", "--stats"],
     ...["--perms", "--chmod=u=rwX,go=rX,ug-s", "--delete", "--delete-excluded", "--from0", "--exclude-from=-"],
-    ...[`--rsh=ssh ${sshOptions.map(quoteForShell).join(" ")}`, `${release.folder}/`, `${name}:.`],
+    ...ssh.rsyncArguments(release.folder, name),
   ];
   const { code, stdout, stderr } = await exec("rsync", args, {
     input: release.excludedPaths.map((path) => `${toRsyncPattern(path)}\0`).join(""),

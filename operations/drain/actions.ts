@@ -1,4 +1,4 @@
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import { interruptSignal } from "../../clients/interruption";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
@@ -9,7 +9,7 @@ const DRAIN_SCRIPT_TIMEOUT_SECONDS = 150;
 
 /** Creates the actions that run `rotation.sh` on the stack's load balancers over SSH. */
 export function createServerDrainActions(
-  fleet: Fleet,
+  fleet: SshClient,
   { machines }: Pick<DeployedCluster, "machines">,
   log: ServerDrainActions["log"],
 ): ServerDrainActions {

@@ -1,4 +1,5 @@
-import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
+import type { Fleet } from "../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import { type Fault, type FaultContext, type RevertFault, type FaultTimes, STORAGE_RESET_SECONDS } from "./fault";
 import {
   FAULT_DIRECTORY,

@@ -1,11 +1,11 @@
 import type { SshAccess } from "../../clients/pulumi/sshAccess";
-import { readSshLines } from "../../clients/ssh/sshSession";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { quoteForShell } from "../../core/base/shell";
 import { ACCESS_LOG_FOLDER } from "../../core/plan/accessLog";
 import { type AppLogOptions, DEFAULT_LOG_LINES, toJournalTime } from "../app/printAppLogs";
 import { formatAccessLogLine } from "./formatAccessLogLine";
 import { printMergedLogs } from "./printMergedLogs";
+import { withSshAgent } from "../../clients/ssh/withSshAgent";
 
 export interface AccessLogOptions extends AppLogOptions {
   /** Status codes in which `x` stands for any digit. */
@@ -34,11 +34,12 @@ export function printAccessLogs(
     grep,
   }).flatMap(([name, value]) => (value === undefined ? [] : [quoteForShell(`${name}=${value}`)]));
   const command = [`exec sudo -n -u haproxy ${SERVER_SCRIPTS_DIR}/read-access-log.pl`, ACCESS_LOG_FOLDER, ...settings];
-  return printMergedLogs(loadBalancers, { follow, last }, async function* ({ name }, signal) {
-    const target = { server: name, jumpHosts: [], command, throwsIfUnreachable: true };
-    for await (const line of readSshLines(sshAccess, target, signal)) {
-      const entry = formatAccessLogLine(name, line, json);
-      if (entry) yield entry;
-    }
-  });
+  return withSshAgent(sshAccess, (ssh) =>
+    printMergedLogs(loadBalancers, { follow, last }, async function* ({ name }, signal) {
+      for await (const line of ssh.readLines(name, command.join(" "), signal)) {
+        const entry = formatAccessLogLine(name, line, json);
+        if (entry) yield entry;
+      }
+    }),
+  );
 }

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { type VerifyCheck, AVAILABILITY_CHECKS } from "../verify/finding";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
@@ -26,7 +26,11 @@ const INSPECT_TIMEOUT_SECONDS = 400;
 const PATCH_EXIT_CODE_FILE = "/run/ha-cluster/patch-ended";
 
 /** Creates the actions that patch the stack's servers over SSH. */
-export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log: (text: string) => void): PatchActions {
+export function createPatchActions(
+  fleet: SshClient,
+  deployed: DeployedCluster,
+  log: (text: string) => void,
+): PatchActions {
   const script = ({ role }: PatchTarget, args: string): string => `${SERVER_SCRIPTS_DIR}/patch.sh ${role} ${args}`;
   return {
     log,
@@ -56,7 +60,7 @@ export function createPatchActions(fleet: Fleet, deployed: DeployedCluster, log:
 
 /** Returns the update status of a server, or an error message if it cannot be determined. */
 export async function queryServerUpdateStatus(
-  fleet: Fleet,
+  fleet: SshClient,
   { name, role }: PatchTarget,
 ): Promise<ServerUpdateStatus | string> {
   const { code, stdout, stderr } = await fleet.run(name, `${SERVER_SCRIPTS_DIR}/patch.sh ${role} look`, {
@@ -71,7 +75,7 @@ export async function queryServerUpdateStatus(
 }
 
 async function checkClusterHealthForPatching(
-  fleet: Fleet,
+  fleet: SshClient,
   deployed: DeployedCluster,
 ): Promise<ClusterHealthDuringPatch> {
   const observations = await inspectServers(fleet, deployed.machines);

@@ -1,5 +1,5 @@
 import { formatEndpoint } from "../../core/config/ip";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import type { ExpectedAppHost } from "../../program/hosts/expected";
 import type { HostFacts } from "../../program/hosts/facts";
 import {
@@ -20,7 +20,7 @@ export interface AppHostInspection {
 /** The commands that an application host needs, and the free MiB for the language runtime and a few releases. */
 const APP_HOST_REQUIREMENTS = { tools: ["systemctl", "ss", "ip", "perl", "python3", "sftp"], mib: 500 };
 
-export function inspectAppHosts(fleet: Fleet, hosts: readonly ExpectedAppHost[]): Promise<AppHostInspection[]> {
+export function inspectAppHosts(fleet: SshClient, hosts: readonly ExpectedAppHost[]): Promise<AppHostInspection[]> {
   return Promise.all(
     hosts.map(async (host) => ({ host, ...(await readHostFacts(fleet, host.name, "$(ls /sys/class/net)")) })),
   );

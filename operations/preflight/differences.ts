@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Secrets } from "../../core/config/spec";
 import { readScript } from "../../core/scripts/readNodeFiles";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
 import { renderServerFiles, renderRoleSecretFiles } from "../../core/render/files";
@@ -25,7 +25,7 @@ export type HostScriptRunner = (script: string, input?: string) => Promise<strin
 
 /** Compares the files of one host with the planned files, without changing the host. */
 export async function diffHostFiles(
-  fleet: Fleet,
+  fleet: SshClient,
   plan: Plan,
   node: PlannedServer,
   secrets: Secrets,

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { formatEndpoint } from "../../core/config/ip";
 import { readScript } from "../../core/scripts/readNodeFiles";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import { until } from "../../clients/poll";
 import type { Endpoint, HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected";
 import { type VrrpCapture, type HostFacts, parseHostFacts, parseVrrpCapture } from "../../program/hosts/facts";
@@ -25,7 +25,7 @@ const VRRP_CAPTURE_SECONDS = 8;
  * skipped.
  */
 export async function inspectHosts(
-  fleet: Fleet,
+  fleet: SshClient,
   expected: HostRequirements,
 ): Promise<{ inspections: HostInspection[]; sent: VrrpTestPacket[] }> {
   const inspections = await Promise.all(expected.hosts.map((host) => inspectHost(fleet, host)));
@@ -49,7 +49,7 @@ function omitUnassignedIpv6Address(host: ExpectedLoadBalancer, { addresses }: Ho
   return { ...host, external: { ipv4, ...(hasIpv6 && ipv6 !== undefined ? { ipv6 } : {}) } };
 }
 
-async function inspectHost(fleet: Fleet, host: ExpectedLoadBalancer): Promise<HostInspection> {
+async function inspectHost(fleet: SshClient, host: ExpectedLoadBalancer): Promise<HostInspection> {
   const { external, internal } = host.interfaces;
   return { host, unreachableBackends: [], ...(await readHostFacts(fleet, host.name, `${external} ${internal}`)) };
 }
@@ -60,7 +60,7 @@ async function inspectHost(fleet: Fleet, host: ExpectedLoadBalancer): Promise<Ho
  * @param interfaces the interface names, as shell text that is expanded on the host
  */
 export async function readHostFacts(
-  fleet: Fleet,
+  fleet: SshClient,
   name: string,
   interfaces: string,
 ): Promise<{ facts: HostFacts } | { unreachable: string }> {
@@ -74,7 +74,7 @@ export async function readHostFacts(
 }
 
 async function findUnreachableBackends(
-  fleet: Fleet,
+  fleet: SshClient,
   host: ExpectedLoadBalancer,
   backends: readonly Endpoint[],
 ): Promise<string[]> {
@@ -90,7 +90,7 @@ async function findUnreachableBackends(
 
 /** Starts a packet capture on every host, then sends the VRRP test packets. Returns the captures by host name. */
 async function captureVrrpPackets(
-  fleet: Fleet,
+  fleet: SshClient,
   hosts: readonly ExpectedLoadBalancer[],
   sent: readonly VrrpTestPacket[],
 ): Promise<Map<string, VrrpCapture>> {
@@ -118,7 +118,7 @@ async function captureVrrpPackets(
 }
 
 async function sendTestPackets(
-  fleet: Fleet,
+  fleet: SshClient,
   host: ExpectedLoadBalancer,
   sent: readonly VrrpTestPacket[],
 ): Promise<void> {

@@ -1,4 +1,4 @@
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import type { Plan } from "../../core/plan/plan";
 import type { HostFinding } from "../../program/hosts/findings";
 import { checkTakeover, type TakeoverHost } from "../../program/hosts/takeover/checkTakeover";
@@ -6,7 +6,7 @@ import { readHostConfig } from "../../program/hosts/takeover/hostConfig";
 
 /** Reports the HAProxy and keepalived rules on existing load balancers that the first deployment would drop. */
 export async function inspectTakeover(
-  fleet: Fleet,
+  fleet: SshClient,
   plan: Plan,
   names: readonly string[],
   ownSecrets?: Record<string, string>,

@@ -1,16 +1,16 @@
-import { runViaAnyJumpHost, type ServerSshRoute } from "../../clients/ssh/anyJumpHost";
-import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/fleet";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import type { DatabaseEngine } from "../../core/tiers/database/engine";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { detectWitnessDaemon } from "../../core/tiers/database/witness";
 import { ServerFiles } from "../../core/state/ServerFiles";
+import { type SshClient, SSH_FAILURE_EXIT_CODE, FIRST_COMMAND, LONG_COMMAND } from "../../clients/ssh/sshClient";
+import type { ExecResult } from "../../clients/exec";
 
 type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server">;
 
 export interface DatabaseRecoveryActions {
-  fleet: Pick<Fleet, "run">;
+  fleet: Pick<SshClient, "run">;
   /** Returns the Nova status of a server, or undefined if the server does not exist. */
   readNovaStatus: (server: string, name: string) => Promise<string | undefined>;
   /** The names or IDs of the servers that the operator declared lost with `--lost`. */
@@ -54,7 +54,7 @@ export async function recoverDatabase(
       .toSorted((a, b) => (a.address < b.address ? -1 : 1))
       .map(async (each) => ({
         ...each,
-        ...(await runViaAnyJumpHost(actions.fleet, machines, each.name, `${script} look`)),
+        firstResult: await actions.fleet.run(each.name, `${script} look`, FIRST_COMMAND),
       })),
   );
   const unreachable = all.filter(({ firstResult }) => firstResult.code === SSH_FAILURE_EXIT_CODE);
@@ -108,9 +108,10 @@ export async function recoverDatabase(
   if (!(await actions.confirm())) throw refuse("the recovery was not confirmed. Add --yes to skip the prompt.");
   const empty = all.filter(({ name }) => !copies.some((each) => each.name === name));
   const reachableWitness = unreachableWitnesses.length === 0 ? witness : undefined;
-  await reachableWitness?.run(`systemctl stop ${reachableWitness.unit}`);
-  const { code, stdout, stderr } = await mostAdvanced.run([script, ...empty.map(({ address }) => address)].join(" "));
-  await reachableWitness?.run(`systemctl start --no-block ${reachableWitness.unit}`);
+  const run = ({ name }: RecoveryServer, ...words: string[]) => actions.fleet.run(name, words.join(" "), LONG_COMMAND);
+  if (reachableWitness) await run(reachableWitness, "systemctl stop", reachableWitness.unit);
+  const { code, stdout, stderr } = await run(mostAdvanced, script, ...empty.map(({ address }) => address));
+  if (reachableWitness) await run(reachableWitness, "systemctl start --no-block", reachableWitness.unit);
   if (code !== 0) throw new Error(`${mostAdvanced.name}: ${stdout}${stderr}`.trimEnd());
   return stdout.trimEnd();
 }
@@ -118,11 +119,11 @@ export async function recoverDatabase(
 async function connectToWitness(
   machines: readonly RecoveryServer[],
   { fleet }: DatabaseRecoveryActions,
-): Promise<(RecoveryServer & ServerSshRoute & { unit: string }) | undefined> {
+): Promise<(RecoveryServer & { unit: string; firstResult: ExecResult }) | undefined> {
   for (const machine of machines) {
     const unit = detectWitnessDaemon(new ServerFiles(machine.files))?.unit;
     if (unit !== undefined)
-      return { ...machine, unit, ...(await runViaAnyJumpHost(fleet, machines, machine.name, "true")) };
+      return { ...machine, unit, firstResult: await fleet.run(machine.name, "true", FIRST_COMMAND) };
   }
   return undefined;
 }

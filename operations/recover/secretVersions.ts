@@ -1,7 +1,7 @@
 import type { Deployed, ActiveSecretVersions } from "../../core/state/deployed";
 import { withSecretVersions } from "../../core/diff/rootSecret";
 import { deployedLayout } from "../../core/diff/deployedLayout";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import type { Stack } from "../../clients/pulumi/stack";
 import { requireDatabaseCluster } from "../../core/tiers/database/cluster";
 import { databaseCredentialsOf } from "../../core/tiers/database/engines";
@@ -118,7 +118,7 @@ export async function readSecretVersionsFromServers(
 
 /** Reads the secret files of each reachable server. Adds load balancers that reject the SSH keys to `refused`. */
 async function readServerSecretFiles(
-  fleet: Fleet,
+  fleet: SshClient,
   machines: readonly DeployedMachine[],
   refused: Set<string>,
 ): Promise<{ id: string; name: string; text: string }[]> {
@@ -127,28 +127,13 @@ async function readServerSecretFiles(
   const script = `home=$(getent passwd "\${SUDO_USER:-root}" | cut -d : -f 6)
 cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
   const balancers = machines.filter(({ role }) => role === "load-balancer");
-  await Promise.all(
-    balancers.map(async ({ id, name }) => {
-      const { code, stdout, stderr } = await fleet.run(name, script);
-      if (code === 0) result.push({ id, name, text: stdout });
-      else if (stderr.includes("Permission denied")) refused.add(name);
-    }),
-  );
-  const reached = result.map(({ name }) => name);
-  const [jumpHost] = reached;
-  if (jumpHost === undefined) return result;
-  await Promise.all(
-    machines
-      .filter((each) => !balancers.includes(each))
-      .map(async ({ id, name }) => {
-        const { code, stdout } = await fleet.run(
-          name,
-          script,
-          reached.includes(fleet.getJumpHost(name) ?? "") ? {} : { jumpHost },
-        );
-        if (code === 0) result.push({ id, name, text: stdout });
-      }),
-  );
+  const read = async ({ id, name, role }: DeployedMachine): Promise<void> => {
+    const { code, stdout, stderr } = await fleet.run(name, script, { triesAllJumpHosts: true });
+    if (code === 0) result.push({ id, name, text: stdout });
+    else if (role === "load-balancer" && stderr.includes("Permission denied")) refused.add(name);
+  };
+  await Promise.all(balancers.map(read));
+  if (result.length > 0) await Promise.all(machines.filter((each) => !balancers.includes(each)).map(read));
   return result;
 }
 

@@ -2,7 +2,7 @@ import { buildShowDatabaseWriterCommand } from "../../clients/haproxyStats";
 import { checkAcmeCertificates } from "../verify/checks/acme";
 import { type LockHolder, parseLockHolder } from "../../clients/lock/lockHolder";
 import { holdsVip } from "../../clients/vipHolders";
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import { findStoreOfServer, isWriterBackend } from "../../core/tiers/store/stores";
@@ -86,7 +86,7 @@ export interface StatusObservations {
 const DAY_MS = 86_400_000;
 
 /** Inspects all servers over SSH. Unlike `verify`, it neither queries the cloud nor runs a Pulumi preview. */
-export async function gatherStatus(fleet: Fleet, deployed: DeployedCluster): Promise<ClusterStatus> {
+export async function gatherStatus(fleet: SshClient, deployed: DeployedCluster): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
   const observations = await inspectServers(fleet, provisioned, "status");
   const [reporter, backend] = [chooseBalancerToQuery(observations.inspections), getDatabaseBackendName(deployed)];

@@ -1,11 +1,10 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
-import { runViaAnyJumpHost } from "../../clients/ssh/anyJumpHost";
-import type { Fleet } from "../../clients/ssh/fleet";
 import { quoteForShell } from "../../core/base/shell";
 import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../core/tiers/app/render/sharedFolders";
-import { formatRemoteShell, requireRsync, type RsyncResult, runRsync } from "./runRsync";
+import { requireRsync, type RsyncResult, runRsync } from "./runRsync";
 import { ServerFiles } from "../../core/state/ServerFiles";
+import { type SshClient, FIRST_COMMAND, LONG_COMMAND } from "../../clients/ssh/sshClient";
 
 const PROGRESS_INTERVAL_MS = 5000;
 const BLOCK_BYTES = 4096;
@@ -16,10 +15,9 @@ const EXIT_FILES_VANISHED = 24;
 const EXIT_PROTOCOL_ERROR = 2;
 
 export interface FileImportTarget {
-  fleet: Fleet;
+  fleet: SshClient;
   /** The application servers of one group. Their NFS mounts outlast a failover of the storage. */
   servers: readonly { name: string; files: readonly { path: string; text: string }[] }[];
-  jumpHosts: readonly string[];
   /** A shared folder or one of its subfolders, relative to the release. */
   folder: string;
 }
@@ -38,7 +36,7 @@ export async function importFiles(
 ): Promise<void> {
   const folder = requireSharedFolder(target);
   await requireRsync();
-  const { name, ssh, run } = await connectToMount(target);
+  const { name, run } = await connectToMount(target);
   const destination = quoteForShell(`${SHARED_MOUNT_POINT}/${folder}`);
   // Incomplete files stay outside all shared folders, but on their file system, so that a rename publishes them.
   const id = createHash("sha256").update(`${source}\0${folder}`).digest("hex").slice(0, 12);
@@ -47,8 +45,7 @@ export async function importFiles(
   const rsync = async (options: string[], onLine?: (line: string) => void): Promise<RsyncResult> => {
     const args = [
       ...["--recursive", "--links", "--safe-links", "--times", "--omit-dir-times", "--chmod=u+rwX", ...options],
-      ...[`--rsh=${formatRemoteShell(["ssh", ...ssh.slice(0, -1)])}`, `--rsync-path=sudo -n ${receiver} rsync`],
-      ...[`${source}/`, `${ssh.at(-1)!}:.`],
+      ...[`--rsync-path=sudo -n ${receiver} rsync`, ...target.fleet.rsyncArguments(source, name)],
     ];
     let result = await runRsync(args, signal, onLine);
     // rsync finds a partial file by its base name. It fails if two files have that name, and the first has used it up.
@@ -95,18 +92,17 @@ const runAsApplication = (script: string): string =>
   `setpriv --reuid=www-data --regid=www-data --clear-groups sh -c ${quoteForShell(`cd / && umask 022 && ${script}`)}`;
 
 /** Finds a server that has the storage mounted. */
-async function connectToMount({ fleet, servers, jumpHosts }: FileImportTarget) {
-  const balancers = jumpHosts.map((name) => ({ name, role: "load-balancer" }));
+async function connectToMount({ fleet, servers }: FileImportTarget) {
   const problems: string[] = [];
   for (const { name } of servers) {
-    const route = await runViaAnyJumpHost(fleet, balancers, name, `mountpoint ${SHARED_MOUNT_POINT} >&2`);
+    const mount = await fleet.run(name, `mountpoint ${SHARED_MOUNT_POINT} >&2`, FIRST_COMMAND);
     const run = async (script: string): Promise<string> => {
-      const { code, stdout, stderr } = await route.run(runAsApplication(script));
+      const { code, stdout, stderr } = await fleet.run(name, runAsApplication(script), LONG_COMMAND);
       if (code !== 0) throw new Error(`Cannot use the shared storage on ${name}: ${stderr.trim()}`);
       return stdout;
     };
-    if (route.firstResult.code === 0) return { name, run, ssh: fleet.sshArguments(name, route.jumpHost) };
-    problems.push(`${name}: ${route.firstResult.stderr.trim()}`);
+    if (mount.code === 0) return { name, run };
+    problems.push(`${name}: ${mount.stderr.trim()}`);
   }
   throw new Error(
     [

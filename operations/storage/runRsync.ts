@@ -23,10 +23,6 @@ export async function requireRsync(): Promise<void> {
     );
 }
 
-/** Formats the value of `--rsh`. rsync splits it itself, and reads a doubled quote as a literal one. */
-export const formatRemoteShell = (words: string[]): string =>
-  words.map((word) => `'${word.replaceAll("'", "''")}'`).join(" ");
-
 /** Runs rsync and returns its statistics. Its output goes to `onLine` and is not kept, because a copy can take days. */
 export async function runRsync(
   args: string[],

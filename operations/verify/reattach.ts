@@ -1,13 +1,7 @@
-import type { Fleet } from "../../clients/ssh/fleet";
 import { interruptSignal } from "../../clients/interruption";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import {
-  type DeployedCluster,
-  type DeployedMachine,
-  readDeployedCluster,
-  openSshToDeployedServers,
-} from "../../clients/pulumi/deployed";
+import { type DeployedMachine, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { openCloudSessionForStack } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 
@@ -109,8 +103,8 @@ export async function reattachPortsOfServers(stack: Stack, names: readonly strin
         await reattachPorts(getServerPorts(machine), nova);
         await until(
           `${name} to become reachable after its ports were reattached`,
-          () => tryCloudInitWorkaround(fleet, name, deployed),
-          (reached) => reached,
+          () => fleet.run(name, CLOUD_INIT_WORKAROUND, { seconds: 90, triesAllJumpHosts: true }),
+          ({ code }) => code === 0,
           { seconds: BOOT_TIMEOUT_SECONDS, intervalMs: 1000 },
         );
       } catch (error) {
@@ -133,16 +127,4 @@ function getServerPorts({ name, server, ports }: DeployedMachine): ServerNeutron
       `Cannot attach ports to ${name}: ${server === undefined ? "the server" : untracked.join(", ")} is not in Pulumi's state`,
     );
   return { name, server: server.id, ports: ports.map(({ id }) => id) };
-}
-
-/**
- * Runs the cloud-init workaround through the usual jump host, then through each load balancer, until one attempt
- * succeeds.
- */
-async function tryCloudInitWorkaround(fleet: Fleet, name: string, { machines }: DeployedCluster): Promise<boolean> {
-  const jumpOptions = machines.filter(({ role }) => role === "load-balancer").map((each) => ({ jumpHost: each.name }));
-  for (const route of [{}, ...(fleet.getJumpHost(name) === undefined ? [] : jumpOptions)]) {
-    if ((await fleet.run(name, CLOUD_INIT_WORKAROUND, { seconds: 90, ...route })).code === 0) return true;
-  }
-  return false;
 }

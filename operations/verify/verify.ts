@@ -1,4 +1,4 @@
-import type { Fleet } from "../../clients/ssh/fleet";
+import type { SshClient } from "../../clients/ssh/sshClient";
 import { checkAcmeCertificates } from "./checks/acme";
 import { interruptSignal } from "../../clients/interruption";
 import type { Stack } from "../../clients/pulumi/stack";
@@ -118,7 +118,7 @@ export async function runVerification(stack: Stack): Promise<VerifyResult> {
 
 async function observeCluster(
   stack: Stack,
-  fleet: Fleet,
+  fleet: SshClient,
   deployed: DeployedCluster,
   exported: string,
   preview: Promise<PreviewStep[] | Error>,

@@ -3,7 +3,7 @@ import type { Deployed } from "../../core/state/deployed";
 import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import type { Secrets } from "../../core/config/spec";
-import { Fleet } from "../../clients/ssh/fleet";
+import { SshClient } from "../../clients/ssh/sshClient";
 import { type Plan, listServers } from "../../core/plan/plan";
 import { getPlannedSshAccess } from "../hosts/existing";
 import { SFTP_UNAVAILABLE_MESSAGE } from "../hosts/findings";
@@ -23,7 +23,7 @@ export interface ExistingHostFacts {
 
 /** Reads the settings of all existing hosts over SSH, in parallel. Changes nothing. */
 export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promise<ExistingHostFacts[]> {
-  const fleet = Fleet.fromOutputs(getPlannedSshAccess(plan, secrets));
+  const fleet = new SshClient(getPlannedSshAccess(plan, secrets));
   try {
     return await Promise.all(
       listServers(plan).map(async ({ hostname: name, role }) => {

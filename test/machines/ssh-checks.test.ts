@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { createPlan } from "../../core/plan/plan";
@@ -15,6 +14,7 @@ import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 import { parseDeployedState } from "../../core/state/parseState";
 import type { StateResource, ExportedDeployment } from "../../core/state/resources";
+import { SshClient } from "../../clients/ssh/sshClient";
 
 const ADDRESS = "198.51.100.222";
 const ROOT_SECRET = "of-the-tests-9xQ7-32-long-Lm4P-fGh2";
@@ -76,7 +76,7 @@ describe("read-only checks over SSH before a change", () => {
   test("detects whether sshd offers SFTP", async () => {
     const ways = { ssh: { lb1: `ssh debian@${ADDRESS}` }, sshKnownHosts: [`${ADDRESS} ${hostKey}`] };
     const outputs = { ...ways, sshPrivateKey: secrets.clientKey(2).privateKey };
-    const fleet = Fleet.fromOutputs({ ...outputs, urls: [], vips: {}, servers: {}, listeners: {} });
+    const fleet = new SshClient(outputs);
     try {
       assert.equal(await fleet.refusesSftp("lb1"), false);
       await machine.output("sed -i '/^Subsystem/d' /etc/ssh/sshd_config && systemctl reload ssh");

@@ -2,7 +2,8 @@ import http from "node:http";
 import https from "node:https";
 import type { Duplex } from "node:stream";
 import { connect, TLSSocket } from "node:tls";
-import { type Fleet, parseSshTimeout } from "../../../clients/ssh/fleet";
+import type { SshClient } from "../../../clients/ssh/sshClient";
+import { readSshTimeout } from "../../../clients/ssh/sshTimeout";
 
 /** The result of one request to a URL. */
 export interface UrlProbeResult {
@@ -31,7 +32,7 @@ export function lacksLocalRoute({ error, from }: UrlProbeResult): boolean {
  * @param tunnel a stream to use instead of a direct connection
  */
 export function probeUrl(url: string, serverName?: string, tunnel?: Duplex): Promise<UrlProbeResult> {
-  const timeoutMs = parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"]) * 1000;
+  const timeoutMs = readSshTimeout() * 1000;
   return new Promise((resolve) => {
     const tlsOptions = { rejectUnauthorized: false, ...(serverName !== undefined && { servername: serverName }) };
     const options = tunnel === undefined ? { agent: false } : { createConnection: () => tunnel };
@@ -61,7 +62,7 @@ export function probeUrl(url: string, serverName?: string, tunnel?: Duplex): Pro
  * not test the network path.
  */
 export async function probeUrlFromBalancer(
-  fleet: Fleet,
+  fleet: SshClient,
   name: string,
   url: string,
   serverName?: string,

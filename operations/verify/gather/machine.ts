@@ -5,7 +5,7 @@ import { readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFi
 import { STATUS_LINE_FILTER } from "../../../clients/haproxyStats";
 import { SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
 import type { ExecResult } from "../../../clients/exec";
-import { type Fleet, parseSshTimeout, SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/fleet";
+import { type SshClient, SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient";
 import { quoteForShell } from "../../../core/base/shell";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
 import type { InspectedServer } from "../checks/vrrp";
@@ -16,6 +16,7 @@ import { SHARED_MOUNT_POINT } from "../../../core/tiers/app/render/sharedFolders
 import { listVersionCheckedPackages } from "../checks/system";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type MachineFacts, parseMachineFacts } from "./facts";
+import { readSshTimeout } from "../../../clients/ssh/sshTimeout";
 
 /**
  * The time limit for inspecting one server. It must exceed the sum of the timeouts in the inspection script, or a slow
@@ -42,65 +43,45 @@ export interface UnreachableServer {
  * Inspects all servers in parallel. Servers whose jump host is unreachable are retried through another load balancer.
  */
 export async function inspectServers(
-  fleet: Fleet,
+  fleet: SshClient,
   machines: readonly DeployedMachine[],
   scope: InspectionScope = "full",
 ): Promise<{ inspections: InspectedServer[]; unreachable: UnreachableServer[] }> {
-  const first = await Promise.all(
-    machines.map(async (machine) => ({ machine, facts: await inspectServer(fleet, machine, undefined, scope) })),
-  );
-  const inspections: InspectedServer[] = first.flatMap(({ machine, facts }) =>
-    typeof facts === "string" ? [] : [{ machine, facts }],
-  );
+  const results = await Promise.all(machines.map((machine) => inspectServer(fleet, machine, scope)));
+  const inspections: InspectedServer[] = [];
   const unreachable: UnreachableServer[] = [];
-  const failures = new Map(
-    first.flatMap(({ machine, facts }) => (typeof facts === "string" ? [[machine.name, facts] as const] : [])),
-  );
-  const other = inspections.find(({ machine }) => machine.role === "load-balancer")?.machine.name;
-  await Promise.all(
-    machines
-      .filter(({ name }) => failures.has(name))
-      .map(async (machine) => {
-        const { name } = machine;
-        const reason = failures.get(name)!;
-        const jump = fleet.getJumpHost(name);
-        if (jump === undefined || !failures.has(jump)) return unreachable.push({ name, reason });
-        if (other === undefined) return unreachable.push({ name, reason, jump });
-        const facts = await inspectServer(fleet, machine, other, scope);
-        if (typeof facts !== "string") return inspections.push({ machine, facts });
-        return unreachable.push({ name, reason: `${facts} (tried through ${other}, because ${jump} is unreachable)` });
-      }),
-  );
+  const hasJumpHost = machines.some(({ role }, at) => role === "load-balancer" && typeof results[at] !== "string");
+  for (const [at, machine] of machines.entries()) {
+    const facts = results[at]!;
+    const jump = hasJumpHost ? undefined : fleet.getJumpHost(machine.name);
+    if (typeof facts === "string") unreachable.push({ name: machine.name, reason: facts, ...(jump && { jump }) });
+    else inspections.push({ machine, facts });
+  }
   return { inspections, unreachable };
 }
 
-/**
- * Inspects a server in one SSH round trip. Returns its facts, or an error message.
- *
- * @param jumpHost the load balancer to use as the jump host instead of the usual one
- */
+/** Inspects a server in one SSH round trip. Returns its facts, or an error message. */
 export async function inspectServer(
-  fleet: Fleet,
+  fleet: SshClient,
   machine: DeployedMachine,
-  jumpHost?: string,
   scope: InspectionScope = "full",
 ): Promise<MachineFacts | string> {
   const inspect = async (): Promise<ExecResult & { before: number; after: number }> => {
     const before = Date.now() / 1000;
-    const route = jumpHost === undefined ? {} : { jumpHost };
     const result = await fleet.run(machine.name, "sh", {
       input: buildInspectionScript(machine, scope),
       seconds:
         machine.role === "storage" || hasSharedFolders(machine)
           ? STORAGE_INSPECTION_TIMEOUT_SECONDS
-          : Math.max(INSPECTION_TIMEOUT_SECONDS, parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"])),
-      ...route,
+          : Math.max(INSPECTION_TIMEOUT_SECONDS, readSshTimeout()),
+      triesAllJumpHosts: true,
     });
     return { ...result, before, after: Date.now() / 1000 };
   };
   let attempt = await inspect();
-  // Retry once, because a busy jump host may time out when all connections open at the same time.
-  if (attempt.code === SSH_FAILURE_EXIT_CODE) attempt = await inspect();
+  // A busy server may time out when all connections open at once. One behind a load balancer has had several attempts.
+  if (attempt.code === SSH_FAILURE_EXIT_CODE && fleet.getJumpHost(machine.name) === undefined)
+    attempt = await inspect();
   const { code, stdout, stderr, before, after } = attempt;
   if (code === 0) {
     try {

@@ -2,11 +2,12 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import { type Fleet, parseSshTimeout } from "../../../clients/ssh/fleet";
 import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
 import { listVipPorts } from "../../../core/plan/ownConfig/planOwnHaproxy";
 import { usesOwnConfig } from "../checks/network";
 import { ServerFiles } from "../../../core/state/ServerFiles";
+import type { SshClient } from "../../../clients/ssh/sshClient";
+import { readSshTimeout } from "../../../clients/ssh/sshTimeout";
 
 /** The result of connecting to one port of a VIP. */
 export interface VipPortProbe {
@@ -18,7 +19,7 @@ export interface VipPortProbe {
 
 /** Connects to each VIP port in the operator's own haproxy.cfg. Such stacks have no URLs to request. */
 export async function probeVipPorts(
-  fleet: Pick<Fleet, "run">,
+  fleet: Pick<SshClient, "run">,
   machines: readonly DeployedMachine[],
 ): Promise<VipPortProbe[]> {
   const balancers = machines.filter(usesOwnConfig);
@@ -44,7 +45,7 @@ function listVipEndpoints(machine: DeployedMachine): [address: string, port: num
 }
 
 async function probePort(address: string, port: number): Promise<VipPortProbe["result"]> {
-  const signal = AbortSignal.timeout(parseSshTimeout(process.env["HA_CLUSTER_SSH_TIMEOUT"]) * 1000);
+  const signal = AbortSignal.timeout(readSshTimeout() * 1000);
   const socket = connect(port, address);
   try {
     await once(socket, "connect", { signal });

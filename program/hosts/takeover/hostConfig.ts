@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { readScript } from "../../../core/scripts/readNodeFiles";
-import type { Fleet } from "../../../clients/ssh/fleet";
+import type { SshClient } from "../../../clients/ssh/sshClient";
 import type { ConfigLine } from "../../../core/base/configLine";
 
 const READ_CONFIG_SCRIPT_PATH = join(
@@ -36,7 +36,7 @@ export interface DroppedConfigRule extends ConfigLine {
 /**
  * Reads a host's HAProxy and keepalived configuration over SSH. An error never contains the script's standard output.
  */
-export async function readHostConfig(fleet: Fleet, host: string): Promise<HostConfig | { error: string }> {
+export async function readHostConfig(fleet: SshClient, host: string): Promise<HostConfig | { error: string }> {
   const { code, stdout, stderr } = await fleet.run(host, readScript(READ_CONFIG_SCRIPT_PATH));
   const config = code === 0 ? parseHostConfig(stdout) : undefined;
   return config ?? { error: stderr.trim() || `the host's configuration dump is incomplete (exit code ${code})` };

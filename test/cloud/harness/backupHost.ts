@@ -1,4 +1,4 @@
-import { SSH_KEX_DIRECTIVE } from "../../../clients/ssh/fleet";
+import { SSH_KEX_DIRECTIVE } from "../../../clients/ssh/sshClient";
 import { lab } from "./support";
 
 const name = "backup-host";

@@ -84,7 +84,7 @@ describe("rotating derived secrets", () => {
     keys: Partial<ClusterOutputs> = {},
     role?: string,
   ): Promise<string[]> {
-    const fleet = Fleet.fromOutputs({ ...(await stack.outputs<ClusterOutputs>({ secrets: true })), ...keys });
+    const fleet = new Fleet({ ...(await stack.outputs<ClusterOutputs>({ secrets: true })), ...keys });
     try {
       const found = fleet.listServers(role).map(async (name) => {
         const ask = () => fleet.run(name, "true");

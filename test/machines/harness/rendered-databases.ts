@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import type { DatabaseNodeStatus } from "../../../core/tiers/database/engine";
-import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient";
 import { SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../../clients/haproxyStats";
 import { until } from "../../../clients/poll";
 import {

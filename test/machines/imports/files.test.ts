@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { execOrThrow } from "../../../clients/exec";
 import { until } from "../../../clients/poll";
-import { Fleet } from "../../../clients/ssh/fleet";
+import { SshClient } from "../../../clients/ssh/sshClient";
 import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../../core/tiers/app/render/sharedFolders";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { type FileImportOptions, importFiles } from "../../../operations/storage/importFiles";
@@ -21,7 +21,7 @@ const temporary = temporaryFolder();
 const source = join(temporary.path, "old site's files");
 let site: Site;
 let server: Machine;
-let fleet: Fleet;
+let fleet: SshClient;
 
 const runInSource = async (script: string) => (await execOrThrow("sh", ["-ec", script], { cwd: source })).trim();
 
@@ -31,7 +31,7 @@ async function copy(options: Partial<FileImportOptions> = {}, folder = "uploads"
   const { signal } = new AbortController();
   await importFiles(
     source,
-    { fleet, servers, jumpHosts: [], folder },
+    { fleet, servers, folder },
     { overwrite: false, print: (line) => lines.push(line), signal, ...options },
   );
   return lines.join("\n");
@@ -57,7 +57,7 @@ cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub`);
     sshKnownHosts: [`${ADDRESS} ${hostKey}`],
     sshPrivateKey: privateKey,
   };
-  fleet = Fleet.fromOutputs({ ...access, urls: [], vips: {}, servers: {}, listeners: {} });
+  fleet = new SshClient(access);
   mkdirSync(source);
   await runInSource(
     "mkdir a b; head -c 20M /dev/urandom >a/video; head -c 1M a/video >b/video; echo old >'b/-ä b'; echo old >logo",

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../../../clients/poll";
-import type { SshScriptOptions } from "../../../clients/ssh/fleet";
+import type { SshScriptOptions } from "../../../clients/ssh/sshClient";
 import { listInternalServers } from "../../../core/plan/plan";
 import { renderServerFiles } from "../../../core/render/files";
 import {

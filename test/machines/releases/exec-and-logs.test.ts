@@ -53,7 +53,7 @@ before(async () => {
   }
   clientNamespace = addBalancerAddresses(site);
   const servers = machines.map(({ name }) => ({ name, files: appFiles(NODES[0]!) }));
-  writeFileSync(join(folder.path, "access"), JSON.stringify({ servers, sshAccess, jumpHosts: [] }));
+  writeFileSync(join(folder.path, "access"), JSON.stringify({ servers, sshAccess }));
   mkdirSync(clientTemporaryFolder);
 });
 after(() => {

@@ -13,9 +13,9 @@ import { temporaryFolder } from "../../support/folder";
 const ROOT = join(__dirname, "..", "..", "..");
 const PROGRAM = `
   const { installSignalHandlers } = require("./clients/interruption");
-  const { Fleet } = require("./clients/ssh/fleet");
+  const { SshClient } = require("./clients/ssh/sshClient");
   installSignalHandlers();
-  Fleet.fromOutputs({ sshPrivateKey: "key", sshKnownHosts: [], ssh: {}, servers: {} });
+  new SshClient({ sshPrivateKey: "key", sshKnownHosts: [], ssh: {} });
   setInterval(() => {}, 1000);`;
 
 const folder = temporaryFolder();
@@ -30,7 +30,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       stdio: "ignore",
     });
     const ended = once(child, "exit");
-    const keys = (): string[] => readdirSync(folder.path).filter((name) => name.startsWith("ha-cluster-fleet-"));
+    const keys = (): string[] => readdirSync(folder.path).filter((name) => name.startsWith("ha-cluster-ssh-"));
     const [name] = await until(
       "the key to be written",
       () => Promise.resolve(keys()),

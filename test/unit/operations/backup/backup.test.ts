@@ -10,6 +10,7 @@ import {
 import { type BackupNodes, queryBackupNodes, requireNodeWithRole } from "../../../../operations/backup/nodes";
 import { restoreFromBackup } from "../../../../operations/backup/restore";
 import { BACKUP_SETTINGS_FILE } from "../../../../core/tiers/backup/files";
+import type { SshScriptOptions } from "../../../../clients/ssh/sshClient";
 
 const FILES = [{ path: BACKUP_SETTINGS_FILE, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
 const MACHINES = [
@@ -25,8 +26,9 @@ async function createFakeNodes(
 ): Promise<{ nodes: BackupNodes; asked: string[] }> {
   const all: typeof answers = { "db1 part": "writer\n", "db2 part": "taker\n", ...answers };
   const asked: string[] = [];
-  const run = (name: string, script: string, { jumpHost = "" } = {}) => {
-    const question = [name, ...script.split(" ").slice(1), ...(jumpHost ? ["by", jumpHost] : [])].join(" ");
+  const run = (name: string, script: string, { triesAllJumpHosts }: SshScriptOptions = {}) => {
+    const question = [name, ...script.split(" ").slice(1)].join(" ");
+    assert.equal(triesAllJumpHosts === true, question.endsWith(" part"), "only the query may be repeated");
     asked.push(question);
     const answer = all[question] ?? "";
     return Promise.resolve(
@@ -41,16 +43,6 @@ async function createFakeNodes(
 }
 
 describe("choosing the server for a backup command", () => {
-  test("uses another load balancer if a database server's jump host is unreachable", async () => {
-    const { nodes, asked } = await createFakeNodes({
-      "db2 part": 255,
-      "db2 part by lb1": 255,
-      "db2 part by lb2": "taker",
-    });
-    await requireNodeWithRole("taker", nodes).run("now");
-    assert.deepEqual(asked, ["db2 now by lb2"]);
-  });
-
   test("fails if the server with the required role does not respond", async () => {
     const { nodes } = await createFakeNodes({ "db1 part": 1 });
     assert.throws(

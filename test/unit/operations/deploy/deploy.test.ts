@@ -37,7 +37,7 @@ test("load balancers forward each key only to its own groups", () => {
 test("a target file has only addresses and host keys, and cannot add ssh options", () => {
   const proxy = { host: "2001:db8::1", user: "debian", hostKey: ann, privateKey: secrets.clientKey(3).privateKey };
   const connections = { lb: proxy, web: { ...proxy, host: "198.51.100.5", hostKey: ci, proxy } };
-  const access = { sshAccess: buildSshAccess(new Map(Object.entries(connections))), jumpHosts: ["lb"] };
+  const access = { sshAccess: { ...buildSshAccess(new Map(Object.entries(connections))), jumpHosts: ["lb"] } };
   const files = renderDeployKeyFiles(plan.appServers.find(({ group }) => group === "blog")!);
   const target = createDeployTarget({ ...access, servers: [{ name: "web", files }] });
   assert.deepEqual(target, {

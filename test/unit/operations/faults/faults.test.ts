@@ -15,7 +15,8 @@ import {
   renderFaultStopScript,
 } from "../../../../operations/faults/unit";
 import { defineScriptedFault, assignScriptsToServers } from "../../../../operations/faults/onMachines";
-import { type Fleet, SSH_FAILURE_EXIT_CODE } from "../../../../clients/ssh/fleet";
+import type { Fleet } from "../../../../clients/ssh/fleet";
+import { SSH_FAILURE_EXIT_CODE } from "../../../../clients/ssh/sshClient";
 
 const MAC_ADDRESSES = ["fa:16:3e:00:00:01", "fa:16:3e:00:00:02"];
 

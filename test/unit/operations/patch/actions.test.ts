@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { exec, type ExecResult } from "../../../../clients/exec";
-import type { Fleet } from "../../../../clients/ssh/fleet";
+import type { SshClient } from "../../../../clients/ssh/sshClient";
 import { createPatchActions } from "../../../../operations/patch/actions";
 import { DEFAULT_PATCH_TIMEOUTS, type PatchOutcome, runPatchRollout } from "../../../../operations/patch/rollout";
 import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
@@ -27,7 +27,7 @@ async function patchOneServer(patch: () => ExecResult, reached = true): Promise<
       : Promise.resolve(CONNECTION_LOST);
   };
   const actions = {
-    ...createPatchActions({ run } as unknown as Fleet, {} as DeployedCluster, () => undefined),
+    ...createPatchActions({ run } as unknown as SshClient, {} as DeployedCluster, () => undefined),
     queryClusterHealth: () => Promise.resolve({ problems: [] }),
   };
   const { stdout } = await exec("cat", ["/proc/sys/kernel/random/boot_id"]);

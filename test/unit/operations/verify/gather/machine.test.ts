@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { Fleet } from "../../../../../clients/ssh/fleet";
+import { SshClient } from "../../../../../clients/ssh/sshClient";
 import { CloudSession } from "../../../../../clients/openstack/session";
 import { inspectServers } from "../../../../../operations/verify/gather/machine";
 import { Neutron } from "../../../../../clients/openstack/neutron";
@@ -20,7 +20,7 @@ describe("an unreachable jump host", () => {
   const calls = join(folder.path, "calls");
   const { PATH } = process.env;
   const all = createDeployedCluster();
-  let fleet: Fleet;
+  let fleet: SshClient;
 
   function client(reached: string): void {
     const script = `#!/bin/sh
@@ -65,7 +65,7 @@ exit 255
     const { unreachable } = await inspectServers(fleet, machines);
     const { reason, jump } = unreachable.find(({ name }) => name === "dev-app-dc1-1")!;
     assert.equal(jump, undefined);
-    assert.match(reason, /^Connection timed out \(tried through dev-lb-dc2, because dev-lb-dc1 is unreachable\)$/);
+    assert.equal(reason, "Connection timed out");
   });
 
   test("leaves the servers behind it unchecked if no other load balancer is reachable", async () => {

@@ -5,10 +5,10 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { type ParsedKey, Server, utils } from "ssh2";
-import { type ClusterOutputs, Fleet } from "../../../../clients/ssh/fleet";
-import { runSshSession } from "../../../../clients/ssh/sshSession";
+import { SshClient, FIRST_COMMAND } from "../../../../clients/ssh/sshClient";
 import type { SshAccess } from "../../../../clients/pulumi/sshAccess";
 import { temporaryFolder } from "../../../support/folder";
+import { withSshAgent } from "../../../../clients/ssh/withSshAgent";
 
 // OpenSSH's client and agent against one SSH server on loopback, which is both the jump host and the target.
 const newKey = () => utils.generateKeyPairSync("ecdsa", { bits: 256 });
@@ -16,6 +16,8 @@ const [hostKey, clientKey] = [newKey(), newKey()];
 const folder = temporaryFolder();
 /** The commands that the server received, each with the content of the client's temporary files at that time. */
 let sessions: { user: string; command: string; files: string }[] = [];
+/** The user of each connection. */
+let logins: string[] = [];
 let port: number;
 
 const server = new Server({ hostKeys: [hostKey.private] }, (client) => {
@@ -23,6 +25,7 @@ const server = new Server({ hostKeys: [hostKey.private] }, (client) => {
   client.on("error", () => undefined);
   client.on("authentication", (context) => {
     user = context.username;
+    if (context.method === "none") logins.push(user);
     const expected = (utils.parseKey(clientKey.public) as ParsedKey).getPublicSSH();
     if (context.method === "publickey" && context.key.data.equals(expected) && user !== "broken") context.accept();
     else context.reject(["publickey"]);
@@ -56,18 +59,18 @@ function createSshAccess(pinnedKey = hostKey.public): SshAccess {
       direct: `ssh -p ${port} debian@127.0.0.1`,
       internal: `ssh -J broken@127.0.0.1:${port} -p ${port} debian@127.0.0.1`,
     },
+    jumpHosts: ["lb-1", "lb-2"],
     sshPrivateKey: clientKey.private,
     sshKnownHosts: [`[127.0.0.1]:${port} ${pinnedKey}`],
   };
 }
 
-function ssh(name: string, pinnedKey?: string): Promise<number> {
+function ssh(name: string, pinnedKey?: string): Promise<number | string> {
   sessions = [];
-  return runSshSession(createSshAccess(pinnedKey), {
-    server: name,
-    command: ["ls", "-l"],
-    jumpHosts: ["lb-1", "lb-2"],
-  });
+  return withSshAgent(
+    createSshAccess(pinnedKey),
+    async (client) => (await client.connect(name)) ?? client.runOnTerminal(name, ["ls", "-l"]),
+  );
 }
 
 before(async () => {
@@ -84,10 +87,13 @@ test("runs the command and returns its exit code, without writing the private ke
   assert.equal(await ssh("direct"), 7);
   assert.deepEqual(
     sessions.map(({ user, command }) => [user, command]),
-    [["debian", "ls -l"]],
+    [
+      ["debian", "true"],
+      ["debian", "ls -l"],
+    ],
   );
-  assert.match(sessions[0]!.files, /StrictHostKeyChecking yes/);
-  assert.doesNotMatch(sessions[0]!.files, /PRIVATE KEY/);
+  assert.match(sessions[1]!.files, /StrictHostKeyChecking yes/);
+  assert.doesNotMatch(sessions[1]!.files, /PRIVATE KEY/);
   assert.deepEqual(readdirSync(folder.path), []);
 });
 
@@ -99,8 +105,26 @@ test("uses another jump host if the usual one fails, and runs the command once",
   );
 });
 
+test("later commands keep the jump host that worked, and one that is known to be down is not tried first", async (t) => {
+  const client = new SshClient(createSshAccess());
+  t.after(() => client.close());
+  assert.equal((await client.run("internal", "ls")).code, 255);
+  assert.equal((await client.exec("lb-1", "ls")).code, 255);
+  logins = [];
+  assert.equal((await client.run("internal", "ls", FIRST_COMMAND)).code, 7);
+  assert.deepEqual(logins, ["jump", "debian"]);
+  assert.ok(client.sshArguments("internal").includes(`jump@127.0.0.1:${port}`));
+});
+
+test("a jump host works in a temporary directory whose path has a space", async (t) => {
+  process.env.TMPDIR = join(folder.path, "a b");
+  t.after(() => (process.env.TMPDIR = folder.path));
+  mkdirSync(process.env.TMPDIR);
+  assert.equal(await ssh("internal"), 7);
+});
+
 test("refuses a server whose host key is not the pinned one", async () => {
-  assert.equal(await ssh("direct", newKey().public), 255);
+  assert.match(String(await ssh("direct", newKey().public)), /Host key verification failed/);
   assert.deepEqual(sessions, []);
 });
 
@@ -110,7 +134,7 @@ test("SSH sessions and multiplexed connections work in a temporary directory as 
   t.after(() => (process.env.TMPDIR = folder.path));
   mkdirSync(process.env.TMPDIR);
   assert.equal(await ssh("direct"), 7);
-  const fleet = Fleet.fromOutputs(createSshAccess() as ClusterOutputs);
+  const fleet = new SshClient(createSshAccess());
   const { code, stderr } = await fleet.run("direct", "ls").finally(() => fleet.close());
   assert.equal(code, 7, stderr);
 });
@@ -126,7 +150,7 @@ test("a stale SSH_AUTH_SOCK, or an agent that never answers, does not affect log
   for (const name of ["deleted", "silent"]) {
     process.env.SSH_AUTH_SOCK = join(agents.path, name);
     assert.equal(await ssh("internal"), 7, name);
-    const fleet = Fleet.fromOutputs(createSshAccess() as ClusterOutputs);
+    const fleet = new SshClient(createSshAccess());
     const { code, stderr } = await fleet.run("direct", "ls", { seconds: 20 }).finally(() => fleet.close());
     assert.equal(code, 7, `${name}: ${stderr}`);
   }
