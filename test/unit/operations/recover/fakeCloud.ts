@@ -4,10 +4,13 @@ import type { AddressInfo } from "node:net";
 import type { CloudInventory, ListedNovaServer } from "../../../../operations/recover/inventory";
 import { emptyInventory } from "./interruptedRun";
 
-const LIST_RESPONSES: Record<string, (cloud: CloudInventory) => object> = {
+/** The cloud refuses a request that has no response here. */
+const LIST_RESPONSES: Record<string, (cloud: CloudInventory) => object | undefined> = {
   "/v2.0/networks": ({ networks }) => ({ networks }),
   "/v2.0/subnets": ({ subnets }) => ({ subnets }),
   "/v2.0/ports": ({ ports }) => ({ ports }),
+  "/v2.0/routers": ({ routers }) => routers && { routers },
+  "/v2.0/floatingips": ({ floatingIps }) => floatingIps && { floatingips: floatingIps },
   "/v2.0/security-groups": ({ groups }) => ({ security_groups: groups }),
   "/v2.0/security-group-rules": ({ rules }) => ({ security_group_rules: rules }),
   "/servers/detail": ({ servers }) => ({ servers }),
@@ -31,11 +34,11 @@ export class FakeCloud {
       };
       const { pathname: path, searchParams } = new URL(request.url!, this.url);
       const id = /^\/servers\/([^/]+)/.exec(path)?.[1];
-      const list = LIST_RESPONSES[path];
+      const list = LIST_RESPONSES[path]?.(this.inventory);
       const isOwnProject = !path.startsWith("/v2.0/") || searchParams.get("project_id") === "p";
       if (path === "/v3/auth/tokens") respond(201, { token: { project: { id: "p" }, catalog: this.catalog() } });
       else if (request.method === "GET" && list && isOwnProject) {
-        respond(200, list(this.inventory));
+        respond(200, list);
         if (path === "/servers/detail") this.inventory.servers.forEach(this.onServerListed);
       } else if (request.method === "GET")
         respond(403, { forbidden: { message: "policy does not allow this request" } });

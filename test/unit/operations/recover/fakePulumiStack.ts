@@ -9,6 +9,9 @@ export const INSTANCE = "openstack:compute/instance:Instance";
 /** Simulates how the Pulumi commands that a recovery runs affect the state. */
 export class FakePulumiStack {
   readonly executedCommands: string[] = [];
+  /** The stack file that each command was last given. */
+  readonly configFiles = new Map<string, string>();
+  configFile: string | undefined;
   lockError: string | undefined;
   /** The number of exports after which a concurrent run changes the state. */
   exportsBeforeChange = Infinity;
@@ -32,7 +35,7 @@ export class FakePulumiStack {
     };
     const stack = {
       // Use a unique name, because other checkouts may run this test at the same time.
-      options: { name: `dev-${process.pid}`, environment },
+      options: { name: `dev-${process.pid}`, environment, configFile: this.configFile },
       env: {},
       runOrThrow,
       up: (args: readonly string[]) => runOrThrow(["up", ...args]),
@@ -53,6 +56,7 @@ export class FakePulumiStack {
     if (subcommand === "export" && --this.exportsBeforeChange < 0) this.deployment["metadata"] = { by: "another run" };
     if (subcommand === "export") return succeed(JSON.stringify({ version: 3, deployment: this.deployment }));
     this.executedCommands.push(command === "stack" ? subcommand! : command!);
+    if (args.includes("--config-file")) this.configFiles.set(command!, args[args.indexOf("--config-file") + 1]!);
     if (command === "preview")
       return this.plannedResources
         ? succeed(

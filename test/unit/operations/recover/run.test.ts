@@ -65,6 +65,13 @@ test("waits for servers that Nova is building, then imports, refreshes and tags 
   assert.ok(messages.includes("Waiting for Nova to build dev-app-1, dev-app-2"));
 });
 
+test("the refresh and the preview read the stack file of --config-file, which has the secrets provider", async () => {
+  const state = createInterruptedStack(onlyServersPending);
+  state.configFile = "stacks/acme.yaml";
+  await state.run();
+  assert.deepEqual(Object.fromEntries(state.configFiles), { refresh: "stacks/acme.yaml", preview: "stacks/acme.yaml" });
+});
+
 const listServerIds = ({ deployment }: FakePulumiStack): (string | undefined)[] =>
   deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id);
 
