@@ -31,7 +31,7 @@ export async function withBackupServers(
   const stackName = stack.options.name;
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stackName));
-  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
+  await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
   const run = async (): Promise<number> => {
     const databaseNodes = await awaitUnlessInterrupted(queryBackupNodes(fleet, deployed.machines));
     const engine = detectDeployedDatabaseEngine(deployed.machines.flatMap(({ files }) => files))!.name;
@@ -45,9 +45,5 @@ export async function withBackupServers(
       findNodes,
     });
   };
-  try {
-    return await (operation ? withOperationLock(stack, deployed, operation, run) : run());
-  } finally {
-    await fleet.close();
-  }
+  return await (operation ? withOperationLock(stack, deployed, operation, run) : run());
 }

@@ -92,6 +92,11 @@ export function setInterruptHandlers(customHandlers: InterruptHandlers): void {
   interruptHandlers = customHandlers;
 }
 
+/** For commands that a signal ends at once, where the default "finishing the current step" would be wrong. */
+export function silenceInterruptMessage(): void {
+  setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
+}
+
 /** Waits for a read-only operation, but rejects at the first signal. */
 export async function awaitUnlessInterrupted<T>(operation: Promise<T>): Promise<T> {
   let stop: () => void;

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { ClusterLockedError, type LockServer, OperationLock } from "../clients/lock/operationLock";
 import { formatShortCommit } from "../core/diff/author";
-import { listServers, requireExistingHost } from "../core/plan/plan";
+import { listServers } from "../core/plan/plan";
 import { DerivedSecrets } from "../core/secrets/derive";
 import { DEPLOY_SETTINGS_FILE } from "../core/tiers/app/deployKeys";
 import type { ValidatedClusterChange } from "./checkChange";
@@ -9,6 +9,7 @@ import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import type { RecordedSshConnection } from "../core/state/inventory";
 import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../core/state/login";
+import { getHostConnection } from "./hosts/existing";
 
 /**
  * Takes the operation lock while the checks run, and holds it until the program exits, which is after the last step.
@@ -53,12 +54,10 @@ export function listLockServers(stack: LoadedStack, options: RunOptions): LockSe
 }
 
 function listExistingHosts({ plan, secrets, deployed }: LoadedStack): LockServer[] {
-  const privateKey = secrets.sshPrivateKey ?? "";
   return listServers(plan)
     .filter(({ id }) => id in deployed.configs)
     .map((node) => {
-      const { login, jump } = requireExistingHost(node);
-      const connection = { ...login, privateKey, ...(jump && { proxy: { ...jump, privateKey } }) };
+      const connection = getHostConnection(node, secrets);
       return { name: node.hostname, role: node.role, connection, isOptional: node.role !== "load-balancer" };
     });
 }

@@ -78,34 +78,30 @@ async function runAlertsAction(options: AlertsOptions, [action = "list", ...name
   const { name } = stack.options;
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(name), 2);
-  const fleet = openSshToDeployedServers(deployed);
-  try {
-    const access = findMonitoring(fleet, deployed);
-    if (!access) return printAndReturnExitCode(describeMissingAlerts(name, deployed), 2);
-    if (action === "list") return await awaitUnlessInterrupted(printAlerts(access, name, options));
-    if (action === "test") return await awaitUnlessInterrupted(printTestResults(access));
-    const { silence, unconfirmed } = await awaitUnlessInterrupted(
-      action === "unsilence"
-        ? expireSilence(access, names[0]!)
-        : silenceAlerts(access, deployed.machines, {
-            names,
-            duration: options.for ?? DEFAULT_SILENCE_DURATION,
-            author: getOperatorName(),
-            comment: options.comment || "no reason given",
-          }),
-    );
-    console.log(
-      action === "unsilence"
-        ? `Ended the silence of ${silence.matchers.join(" ")}.`
-        : `Silenced ${silence.matchers.join(" ")} until ${formatUtcMinute(silence.until)}.
+  await using fleet = openSshToDeployedServers(deployed);
+  const access = findMonitoring(fleet, deployed);
+  if (!access) return printAndReturnExitCode(describeMissingAlerts(name, deployed), 2);
+  if (action === "list") return await awaitUnlessInterrupted(printAlerts(access, name, options));
+  if (action === "test") return await awaitUnlessInterrupted(printTestResults(access));
+  const { silence, unconfirmed } = await awaitUnlessInterrupted(
+    action === "unsilence"
+      ? expireSilence(access, names[0]!)
+      : silenceAlerts(access, deployed.machines, {
+          names,
+          duration: options.for ?? DEFAULT_SILENCE_DURATION,
+          author: getOperatorName(),
+          comment: options.comment || "no reason given",
+        }),
+  );
+  console.log(
+    action === "unsilence"
+      ? `Ended the silence of ${silence.matchers.join(" ")}.`
+      : `Silenced ${silence.matchers.join(" ")} until ${formatUtcMinute(silence.until)}.
 To end it early, run: ha-cluster alerts unsilence ${shortenSilenceId(silence.id)} --stack ${name}`,
-    );
-    for (const balancer of unconfirmed)
-      console.error(`warning: ${balancer} did not confirm the change. It gets it when it reaches the others again.`);
-    return 0;
-  } finally {
-    await fleet.close();
-  }
+  );
+  for (const balancer of unconfirmed)
+    console.error(`warning: ${balancer} did not confirm the change. It gets it when it reaches the others again.`);
+  return 0;
 }
 
 function describeMissingAlerts(stackName: string, { cloud }: DeployedCluster): string {

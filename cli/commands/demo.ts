@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { setInterruptHandlers, forwardSignalsTo } from "../../clients/interruption";
+import { forwardSignalsTo, silenceInterruptMessage } from "../../clients/interruption";
 import { IS_INSTALLED_PACKAGE, PACKAGE_ROOT } from "../../clients/project";
 import { printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
@@ -23,7 +23,7 @@ async function runDemo(): Promise<number> {
     );
   const demo = spawn("npm", ["run", "--silent", "demo"], { cwd: PACKAGE_ROOT, stdio: "inherit" });
   // Print nothing on Ctrl-C: signals are forwarded to the demo process, which reports its own shutdown.
-  setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
+  silenceInterruptMessage();
   forwardSignalsTo(demo, "the demo");
   const [code] = (await once(demo, "exit")) as [number | null];
   return code ?? 1;

@@ -1,4 +1,3 @@
-import { setInterruptHandlers } from "../../clients/interruption";
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
 import { execInApp } from "../../operations/app/execInApp";
 import { execWithDeployKey } from "../../operations/deploy/deployRequests";
@@ -6,6 +5,7 @@ import { addStackOptions } from "../options";
 import { readSelectedAppServers } from "../selectAppServers";
 import type { Subcommand } from "../subcommand";
 import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../withDeployKey";
+import { silenceInterruptMessage } from "../../clients/interruption";
 
 export const subcommand: Subcommand<DeployKeySelection> = {
   define: (command) =>
@@ -27,8 +27,7 @@ Arguments are passed literally; for variables and pipes, use \`sh -c '...'\`. St
   errorExitCode: SSH_FAILURE_EXIT_CODE,
   run: async (options, args) => {
     const access = usesDeployKey(options) ? undefined : await readSelectedAppServers(options);
-    // A signal ends the SSH session at once, so suppress the default "finishing the current step" message.
-    setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
+    silenceInterruptMessage();
     if (access) return execInApp(access, args);
     return withDeployKey(options, ({ servers }) => execWithDeployKey(servers[0]!, args));
   },

@@ -38,16 +38,12 @@ export const subcommand: Subcommand<ImportFilesCommandOptions> = {
     if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
     const { servers: group } = selectAppServers(deployed, options);
     const servers = deployed.machines.filter((machine) => group.some((member) => member.name === machine.name));
-    const fleet = openSshToDeployedServers(deployed);
-    try {
-      await importFiles(
-        source,
-        { fleet, servers, folder: folder! },
-        { overwrite: options.overwrite ?? false, print: console.log, signal: interruptSignal },
-      );
-      return 0;
-    } finally {
-      await fleet.close();
-    }
+    await using fleet = openSshToDeployedServers(deployed);
+    await importFiles(
+      source,
+      { fleet, servers, folder: folder! },
+      { overwrite: options.overwrite ?? false, print: console.log, signal: interruptSignal },
+    );
+    return 0;
   },
 };

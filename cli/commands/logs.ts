@@ -1,5 +1,4 @@
 import { InvalidArgumentError, Option } from "commander";
-import { setInterruptHandlers } from "../../clients/interruption";
 import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import { DEFAULT_LOG_LINES, printAppLogs } from "../../operations/app/printAppLogs";
 import { describeMissingServers } from "../../operations/deploy/connectToGroup";
@@ -11,6 +10,7 @@ import { readSelectedAppServers } from "../selectAppServers";
 import { selectLoggingBalancers } from "../selectLoggingBalancers";
 import { type Subcommand, UsageError } from "../subcommand";
 import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../withDeployKey";
+import { silenceInterruptMessage } from "../../clients/interruption";
 
 type LogsOptions = DeployKeySelection & AccessLogOptions & { requests?: boolean };
 
@@ -74,11 +74,6 @@ async function printRequests(options: LogsOptions): Promise<number> {
   const loadBalancers = selectLoggingBalancers(machines, options.server);
   silenceInterruptMessage();
   return (await printAccessLogs(loadBalancers, sshAccess, options)) ? 0 : 1;
-}
-
-/** A signal ends the SSH sessions at once, so the default "finishing the current step" would be wrong. */
-function silenceInterruptMessage(): void {
-  setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
 }
 
 function parseStatuses(value: string, earlier: string[] = []): string[] {

@@ -76,13 +76,9 @@ async function runPatchSubcommand(options: PatchOptions, args: string[]): Promis
   const refusal = findReasonToRefusePatching(stackName, deployed);
   if (refusal !== undefined) return printAndReturnExitCode(refusal, 1);
   if (typeof servers === "string") return printAndReturnExitCode(servers, 2);
-  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
-  try {
-    const patch = () => patchServers({ stackName, deployed, servers, fleet }, options);
-    return await (options.dryRun ? patch() : withOperationLock(stack, deployed, ["patch", ...names], patch));
-  } finally {
-    await fleet.close();
-  }
+  await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
+  const patch = () => patchServers({ stackName, deployed, servers, fleet }, options);
+  return await (options.dryRun ? patch() : withOperationLock(stack, deployed, ["patch", ...names], patch));
 }
 
 /** Returns the reason why this stack cannot be patched, if there is one. */

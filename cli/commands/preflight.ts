@@ -67,24 +67,20 @@ async function runPreflightSubcommand(options: PreflightOptions): Promise<number
   if (unlistedPorts.length > 0) return printAndReturnExitCode(formatProblems(unlistedPorts, `stack ${name}`), 1);
   for (const warning of warnings) console.error(`warning:\n${formatProblem(warning)}`);
   const expected = getHostRequirements(spec, spec.machines, plan);
-  const fleet = new SshClient(getPlannedSshAccess(plan, secrets));
-  try {
-    if (options.diff) return await printHostFileDiffs(fleet, plan, secrets);
-    const appHosts = await awaitUnlessInterrupted(inspectAppHosts(fleet, expected.applications));
-    const { inspections: loadBalancers, sent: packets } = await awaitUnlessInterrupted(inspectHosts(fleet, expected));
-    const reachable = loadBalancers.filter(({ facts }) => facts !== undefined).map(({ host }) => host.name);
-    const takeover = await awaitUnlessInterrupted(inspectTakeover(fleet, plan, reachable, secrets.ownConfig));
-    const findings = [...checkHosts(expected, loadBalancers, packets, appHosts), ...takeover];
-    const hostCount = loadBalancers.length + appHosts.length;
-    console.log(
-      options.json
-        ? JSON.stringify(findings.map(addLegacyHintField), undefined, 2)
-        : formatFindings(findings, hostCount, packets.length),
-    );
-    return findings.some(({ level }) => level === "problem") ? 1 : 0;
-  } finally {
-    await fleet.close();
-  }
+  await using fleet = new SshClient(getPlannedSshAccess(plan, secrets));
+  if (options.diff) return await printHostFileDiffs(fleet, plan, secrets);
+  const appHosts = await awaitUnlessInterrupted(inspectAppHosts(fleet, expected.applications));
+  const { inspections: loadBalancers, sent: packets } = await awaitUnlessInterrupted(inspectHosts(fleet, expected));
+  const reachable = loadBalancers.filter(({ facts }) => facts !== undefined).map(({ host }) => host.name);
+  const takeover = await awaitUnlessInterrupted(inspectTakeover(fleet, plan, reachable, secrets.ownConfig));
+  const findings = [...checkHosts(expected, loadBalancers, packets, appHosts), ...takeover];
+  const hostCount = loadBalancers.length + appHosts.length;
+  console.log(
+    options.json
+      ? JSON.stringify(findings.map(addLegacyHintField), undefined, 2)
+      : formatFindings(findings, hostCount, packets.length),
+  );
+  return findings.some(({ level }) => level === "problem") ? 1 : 0;
 }
 
 /** Prints how the first deployment would change each host's files, in rollout order and without passwords. */

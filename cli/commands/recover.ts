@@ -75,7 +75,7 @@ async function recoverDatabaseQuorum(
   deployed: DeployedCluster,
   { lost = [], yes = false }: RecoverOptions,
 ): Promise<number> {
-  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
+  await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
   const readServerStatus = async (id: string, name: string) =>
     new Nova(await openCloudSessionForStack(stack, deployed)).findServerStatus(id, name);
   try {
@@ -91,7 +91,5 @@ async function recoverDatabaseQuorum(
   } catch (error) {
     if (!(error instanceof RecoveryRefusedError)) throw error;
     return printAndReturnExitCode(error.message, 1);
-  } finally {
-    await fleet.close();
   }
 }

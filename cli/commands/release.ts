@@ -70,7 +70,7 @@ async function runWithStack(options: ReleaseOptions): Promise<number> {
     return printAndReturnExitCode(`Unknown application server group ${group}. The stack's groups: ${groupList}`, 2);
   if (options.to !== undefined && group === undefined)
     return printAndReturnExitCode(`--to needs --group. The stack's groups: ${groupList}`, 2);
-  const fleet = openSshToDeployedServers(deployed);
+  await using fleet = openSshToDeployedServers(deployed);
   const listOrSwitch = async (): Promise<number> => {
     const selected = appServers.filter((server) => group === undefined || getAppGroupName(server) === group);
     const results = await awaitUnlessInterrupted(Promise.all(selected.map((server) => listReleases(fleet, server))));
@@ -89,12 +89,8 @@ async function runWithStack(options: ReleaseOptions): Promise<number> {
       return output;
     });
   };
-  try {
-    if (options.to === undefined) return await listOrSwitch();
-    return await withOperationLock(stack, deployed, ["release", options.to], listOrSwitch);
-  } finally {
-    await fleet.close();
-  }
+  if (options.to === undefined) return await listOrSwitch();
+  return await withOperationLock(stack, deployed, ["release", options.to], listOrSwitch);
 }
 
 function printReleases(results: readonly (ServerReleases | string)[], asJson = false): number {

@@ -65,31 +65,27 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(stack.options.name), 2);
   // Run ssh in its own process session to survive Ctrl-C, so that a drain or undrain reaches every load balancer.
-  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
-  try {
-    const actions = createServerDrainActions(fleet, deployed, (text) => console.log(text));
-    const rotations = await awaitUnlessInterrupted(queryBackendStatesByBalancer(actions));
-    if (listReachableBalancers(rotations).length === 0)
-      return printAndReturnExitCode(describeUnreachableBalancers(rotations).join("\n"), 2);
-    const resolved = names.map((name) => resolveDrainTargetServer(name, deployed, listBackendServers(rotations)));
-    // A server may be named twice, by host name and by ID.
-    const targets = [...new Map(resolved.map((target) => [target.server, target])).values()];
-    const refusals = targets.flatMap(({ undrainableHint }) => undrainableHint ?? []);
-    if (refusals.length > 0) return printAndReturnExitCode(refusals.join("\n"), 2);
-    const servers = targets.map(({ server }) => server);
-    if (action === "status") {
-      const format = options.json ? formatBackendStatusJson : formatBackendStatusTable;
-      console.log(format(rotations, servers.length === 0 ? listBackendServers(rotations) : servers));
-      return describeUnreachableBalancers(rotations).length === 0 ? 0 : 1;
-    }
-    interruptSignal.throwIfAborted();
-    if (action === "ready") return (await returnToRotation(servers, seconds, actions)) ? 0 : 1;
-    const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: toShellWord(getOperatorName()) };
-    const records = targets.map(({ server, machine }) => ({ server, machine, ...author }));
-    return await withOperationLock(stack, deployed, ["server", "drain", ...servers], async () =>
-      (await drainServers(records, { seconds, force }, actions)) ? 0 : 1,
-    );
-  } finally {
-    await fleet.close();
+  await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
+  const actions = createServerDrainActions(fleet, deployed, (text) => console.log(text));
+  const rotations = await awaitUnlessInterrupted(queryBackendStatesByBalancer(actions));
+  if (listReachableBalancers(rotations).length === 0)
+    return printAndReturnExitCode(describeUnreachableBalancers(rotations).join("\n"), 2);
+  const resolved = names.map((name) => resolveDrainTargetServer(name, deployed, listBackendServers(rotations)));
+  // A server may be named twice, by host name and by ID.
+  const targets = [...new Map(resolved.map((target) => [target.server, target])).values()];
+  const refusals = targets.flatMap(({ undrainableHint }) => undrainableHint ?? []);
+  if (refusals.length > 0) return printAndReturnExitCode(refusals.join("\n"), 2);
+  const servers = targets.map(({ server }) => server);
+  if (action === "status") {
+    const format = options.json ? formatBackendStatusJson : formatBackendStatusTable;
+    console.log(format(rotations, servers.length === 0 ? listBackendServers(rotations) : servers));
+    return describeUnreachableBalancers(rotations).length === 0 ? 0 : 1;
   }
+  interruptSignal.throwIfAborted();
+  if (action === "ready") return (await returnToRotation(servers, seconds, actions)) ? 0 : 1;
+  const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: toShellWord(getOperatorName()) };
+  const records = targets.map(({ server, machine }) => ({ server, machine, ...author }));
+  return await withOperationLock(stack, deployed, ["server", "drain", ...servers], async () =>
+    (await drainServers(records, { seconds, force }, actions)) ? 0 : 1,
+  );
 }

@@ -1,10 +1,10 @@
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
-import { setInterruptHandlers } from "../../clients/interruption";
 import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
 import { notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withSshAgent } from "../../clients/ssh/withSshAgent";
+import { silenceInterruptMessage } from "../../clients/interruption";
 
 interface SshOptions extends StackSelection {
   tty?: boolean;
@@ -45,8 +45,7 @@ async function runSshSubcommand(options: SshOptions, [name, ...args]: string[]):
     throw new Error(
       `Cannot connect to ${server}: it is not provisioned yet. Run: pulumi up --stack ${stack.options.name}`,
     );
-  // A signal ends the SSH session at once, so suppress the default "finishing the current step" message.
-  setInterruptHandlers({ onFirstSignal: () => undefined, onRepeatedSignal: () => undefined });
+  silenceInterruptMessage();
   return withSshAgent(sshAccess, async (ssh) => {
     const failure = await ssh.connect(server);
     if (failure !== undefined) throw new Error(`Cannot connect to ${server}: ${failure}`);

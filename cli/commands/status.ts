@@ -41,31 +41,27 @@ async function printStatus(options: StatusOptions): Promise<number> {
   const { name } = stack.options;
   const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(name), 2);
-  const fleet = openSshToDeployedServers(deployed);
-  try {
-    const monitoring = findMonitoring(fleet, deployed);
-    const [inspected, alerts, history] = await awaitUnlessInterrupted(
-      Promise.all([
-        gatherStatus(fleet, deployed),
-        monitoring && readAlerts(monitoring),
-        monitoring && options.html ? readMetricHistory(monitoring, new Date()) : undefined,
-      ]),
-    );
-    const status = { ...inspected, alerts };
-    console.log(
-      options.json
-        ? JSON.stringify({ version: 1, stack: name, lastUp: deployed.last, ...status }, undefined, 2)
-        : formatStatus(name, status, new Date()),
-    );
-    if (options.html) {
-      const now = new Date();
-      const page = renderStatusPage({ stack: name, now, status, sections: listStatusSections(status, now), history });
-      writeStatusPage(options.html === true ? `status-${name.split("/").at(-1)}.html` : options.html, page);
-    }
-    return status.unreachable.length === 0 ? 0 : 1;
-  } finally {
-    await fleet.close();
+  await using fleet = openSshToDeployedServers(deployed);
+  const monitoring = findMonitoring(fleet, deployed);
+  const [inspected, alerts, history] = await awaitUnlessInterrupted(
+    Promise.all([
+      gatherStatus(fleet, deployed),
+      monitoring && readAlerts(monitoring),
+      monitoring && options.html ? readMetricHistory(monitoring, new Date()) : undefined,
+    ]),
+  );
+  const status = { ...inspected, alerts };
+  console.log(
+    options.json
+      ? JSON.stringify({ version: 1, stack: name, lastUp: deployed.last, ...status }, undefined, 2)
+      : formatStatus(name, status, new Date()),
+  );
+  if (options.html) {
+    const now = new Date();
+    const page = renderStatusPage({ stack: name, now, status, sections: listStatusSections(status, now), history });
+    writeStatusPage(options.html === true ? `status-${name.split("/").at(-1)}.html` : options.html, page);
   }
+  return status.unreachable.length === 0 ? 0 : 1;
 }
 
 function writeStatusPage(path: string, page: string): void {

@@ -213,6 +213,10 @@ export class SshClient {
     for (const each of [folder, socketFolder]) rmSync(each, { recursive: true, force: true });
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   private getRoute(name: string): string[] {
     const { ssh } = this.access;
     if (ssh[name] === undefined)

@@ -89,17 +89,13 @@ export async function readSecretVersionsFromServers(
         ([name, route]) => [name, route.replaceAll(/[^\s@]+@/g, userReplacement)] as const,
       ),
     );
-    const fleet = openSshToDeployedServers(
+    await using fleet = openSshToDeployedServers(
       { ...all, sshAccess: { ...all.sshAccess, ssh, sshPrivateKey } },
       { keys: otherKeys },
     );
-    try {
-      const missing = machines.filter(({ id }) => !answers.has(id));
-      for (const { id, name, text } of await readServerSecretFiles(fleet, missing, refused))
-        answers.set(id, { user: /([^\s@]+)@\S+$/.exec(ssh[name]!)![1]!, text });
-    } finally {
-      await fleet.close();
-    }
+    const missing = machines.filter(({ id }) => !answers.has(id));
+    for (const { id, name, text } of await readServerSecretFiles(fleet, missing, refused))
+      answers.set(id, { user: /([^\s@]+)@\S+$/.exec(ssh[name]!)![1]!, text });
   }
   const balancers = machines.filter(({ role }) => role === "load-balancer").map(({ id }) => id);
   const lockedOut = refused.size > 0 && !balancers.some((id) => answers.has(id));

@@ -300,25 +300,21 @@ async function decommissionServer(
   deployed: DeployedCluster,
   log: (text: string) => void,
 ): Promise<boolean> {
-  const fleet = openSshToDeployedServers(deployed, { ownSession: true });
-  try {
-    const { code } = await fleet.run(target.name, "test -x /opt/ha-cluster/farewell.sh", { seconds: 20 });
-    if (code === 0) {
-      log(`decommissioning ${target.name}: it hands over and stops serving`);
-      const command = `timeout -k 10 300 /opt/ha-cluster/farewell.sh ${target.role}`;
-      const result = await fleet.run(target.name, command, { seconds: DECOMMISSION_TIMEOUT_SECONDS });
-      if (result.code === 0) return true;
-      throw new Error(
-        `${result.stderr.trim()}\n${target.name} is still in service. If it is too broken to be decommissioned and the other servers can take over, use --skip-decommission`,
-      );
-    }
-    log(
-      `${target.name} cannot be decommissioned (${code === 1 ? "its scripts are missing" : "unreachable over SSH"}) and will be deleted as it is`,
+  await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
+  const { code } = await fleet.run(target.name, "test -x /opt/ha-cluster/farewell.sh", { seconds: 20 });
+  if (code === 0) {
+    log(`decommissioning ${target.name}: it hands over and stops serving`);
+    const command = `timeout -k 10 300 /opt/ha-cluster/farewell.sh ${target.role}`;
+    const result = await fleet.run(target.name, command, { seconds: DECOMMISSION_TIMEOUT_SECONDS });
+    if (result.code === 0) return true;
+    throw new Error(
+      `${result.stderr.trim()}\n${target.name} is still in service. If it is too broken to be decommissioned and the other servers can take over, use --skip-decommission`,
     );
-    return false;
-  } finally {
-    await fleet.close();
   }
+  log(
+    `${target.name} cannot be decommissioned (${code === 1 ? "its scripts are missing" : "unreachable over SSH"}) and will be deleted as it is`,
+  );
+  return false;
 }
 
 function buildReplaceArguments({ server, volume }: DeployedMachine, newVolume: boolean): string[] {

@@ -93,31 +93,27 @@ export async function reattachPorts(
 export async function reattachPortsOfServers(stack: Stack, names: readonly string[]): Promise<void> {
   const deployed = await readDeployedCluster(stack);
   const nova = new Nova(await openCloudSessionForStack(stack, deployed));
-  const fleet = openSshToDeployedServers(deployed);
-  try {
-    const errors: unknown[] = [];
-    for (const name of names) {
-      interruptSignal.throwIfAborted();
-      const machine = deployed.machines.find((each) => each.name === name)!;
-      try {
-        await reattachPorts(getServerPorts(machine), nova);
-        await until(
-          `${name} to become reachable after its ports were reattached`,
-          () => fleet.run(name, CLOUD_INIT_WORKAROUND, { seconds: 90, triesAllJumpHosts: true }),
-          ({ code }) => code === 0,
-          { seconds: BOOT_TIMEOUT_SECONDS, intervalMs: 1000 },
-        );
-      } catch (error) {
-        errors.push(error);
-        // Never stop a database or storage server while another one is down.
-        if (machine.role === "database" || machine.role === "storage") break;
-      }
+  await using fleet = openSshToDeployedServers(deployed);
+  const errors: unknown[] = [];
+  for (const name of names) {
+    interruptSignal.throwIfAborted();
+    const machine = deployed.machines.find((each) => each.name === name)!;
+    try {
+      await reattachPorts(getServerPorts(machine), nova);
+      await until(
+        `${name} to become reachable after its ports were reattached`,
+        () => fleet.run(name, CLOUD_INIT_WORKAROUND, { seconds: 90, triesAllJumpHosts: true }),
+        ({ code }) => code === 0,
+        { seconds: BOOT_TIMEOUT_SECONDS, intervalMs: 1000 },
+      );
+    } catch (error) {
+      errors.push(error);
+      // Never stop a database or storage server while another one is down.
+      if (machine.role === "database" || machine.role === "storage") break;
     }
-    if (errors.length > 0)
-      throw new Error(errors.map((each) => (each instanceof Error ? each.message : String(each))).join("\n"));
-  } finally {
-    await fleet.close();
   }
+  if (errors.length > 0)
+    throw new Error(errors.map((each) => (each instanceof Error ? each.message : String(each))).join("\n"));
 }
 
 function getServerPorts({ name, server, ports }: DeployedMachine): ServerNeutronPorts {

@@ -162,12 +162,8 @@ export async function runRepairRound(stack: Stack, verdict: VerifyResult, option
     for (const id of rules) await neutron.deleteSecurityGroupRule(id);
   }
   if (inMaintenance.length > 0) {
-    const fleet = openSshToDeployedServers(deployed);
-    try {
-      for (const name of inMaintenance) await fleet.runOrThrow(name, "rm -f /run/ha-cluster/maintenance");
-    } finally {
-      await fleet.close();
-    }
+    await using fleet = openSshToDeployedServers(deployed);
+    for (const name of inMaintenance) await fleet.runOrThrow(name, "rm -f /run/ha-cluster/maintenance");
   }
   if (up !== undefined)
     await stack.up(up, { ...options, env: { ...stack.env, ...buildRepairEnvironment(findings, { up, attach }) } });

@@ -105,15 +105,11 @@ export async function runVerification(stack: Stack): Promise<VerifyResult> {
   if (deployed.machines.length === 0) {
     throw new Error(`Stack ${stack.options.name} has no machines yet. Run pulumi up to create the cluster`);
   }
-  const fleet = openSshToDeployedServers(deployed);
-  try {
-    const observations = await observeCluster(stack, fleet, deployed, exported, preview);
-    // Stop after an interrupt such as Ctrl-C, or the aborted queries would be reported as unreachable servers.
-    interruptSignal.throwIfAborted();
-    return { deployed, observations, findings: evaluateObservations(deployed, observations, new Date()) };
-  } finally {
-    await fleet.close();
-  }
+  await using fleet = openSshToDeployedServers(deployed);
+  const observations = await observeCluster(stack, fleet, deployed, exported, preview);
+  // Stop after an interrupt such as Ctrl-C, or the aborted queries would be reported as unreachable servers.
+  interruptSignal.throwIfAborted();
+  return { deployed, observations, findings: evaluateObservations(deployed, observations, new Date()) };
 }
 
 async function observeCluster(

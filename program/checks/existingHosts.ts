@@ -23,7 +23,7 @@ export interface ExistingHostFacts {
 
 /** Reads the settings of all existing hosts over SSH, in parallel. Changes nothing. */
 export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promise<ExistingHostFacts[]> {
-  const fleet = new SshClient(getPlannedSshAccess(plan, secrets));
+  await using fleet = new SshClient(getPlannedSshAccess(plan, secrets));
   try {
     return await Promise.all(
       listServers(plan).map(async ({ hostname: name, role }) => {
@@ -41,8 +41,6 @@ export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promis
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     const config = { error: "the ssh command is not installed on this machine" };
     return plan.loadBalancers.map(({ hostname: name }) => ({ name, refusesSftp: false, config }));
-  } finally {
-    await fleet.close().catch(() => undefined);
   }
 }
 

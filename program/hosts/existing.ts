@@ -1,11 +1,11 @@
 import type { ExistingMachines, Secrets, Spec } from "../../core/config/spec";
-import type { ClusterOutputs } from "../../clients/ssh/fleet";
-import { describePlan } from "../../core/plan/describe";
 import { defaultTimeoutsInUse } from "../../core/plan/existing";
-import { requireExistingHost, type Plan, listServers } from "../../core/plan/plan";
+import { requireExistingHost, type Plan, listServers, type PlannedServer } from "../../core/plan/plan";
 import type { HostRequirements } from "./expected";
 import { listAppHostPorts } from "../../core/tiers/app/render/adoption";
 import { getAppRuntime } from "../../core/tiers/app/runtimes";
+import { buildSshAccess, type SshAccess } from "../../clients/pulumi/sshAccess";
+import type { RecordedSshConnection } from "../../core/state/inventory";
 
 /**
  * Derives the requirements for existing hosts (addresses, free ports, OS release) from the configuration and the
@@ -52,23 +52,15 @@ export function getHostRequirements(spec: Spec, machines: ExistingMachines, plan
   };
 }
 
-/**
- * Returns the SSH connection details of existing hosts before the first deployment, in the format of the stack
- * outputs.
- */
-export function getPlannedSshAccess(plan: Plan, secrets: Secrets): ClusterOutputs {
-  const logins = listServers(plan).flatMap((node) => {
-    const { login, jump } = requireExistingHost(node);
-    return jump ? [login, jump] : [login];
-  });
-  return {
-    ...describePlan(plan),
-    sshPrivateKey: secrets.sshPrivateKey ?? "",
-    sshKnownHosts: [...new Set(logins.map(({ host, port, hostKey }) => `${formatKnownHost(host, port)} ${hostKey}`))],
-  };
+/** Returns the SSH access to existing hosts, which the stack file gives even before the first deployment. */
+export function getPlannedSshAccess(plan: Plan, secrets: Secrets): SshAccess {
+  return buildSshAccess(new Map(listServers(plan).map((node) => [node.hostname, getHostConnection(node, secrets)])));
 }
 
-/** Formats a host for known_hosts; see SSH_KNOWN_HOSTS FILE FORMAT in sshd(8). */
-function formatKnownHost(host: string, port: number): string {
-  return port === 22 ? host : `[${host}]:${port}`;
+export function getHostConnection(
+  node: PlannedServer,
+  { sshPrivateKey: privateKey = "" }: Secrets,
+): RecordedSshConnection {
+  const { login, jump } = requireExistingHost(node);
+  return { ...login, privateKey, ...(jump && { proxy: { ...jump, privateKey } }) };
 }
