@@ -8,20 +8,11 @@ import { renderCheckerFiles } from "./checker";
 import { renderDeployJumpFiles } from "../tiers/app/render/deployKeys";
 import { renderHostIpv6Files, selectExistingHostFiles } from "./existing";
 import { renderCertificateLists, renderHaproxy } from "./haproxy";
-import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "./logins";
 import { VRRP_PASSWORD_FILE, renderKeepalived, renderKeepalivedDropIn, renderVrrpPassword } from "./keepalived";
-import {
-  LOAD_BALANCER_SYSCTLS,
-  loadBalancerInterfaceStanzas,
-  renderInterfaceAddressList,
-  renderPingTargets,
-  renderVips,
-} from "./network";
-import { renderNftables } from "./nftables";
+import { LOAD_BALANCER_SYSCTLS, renderPingTargets, renderVips } from "./network";
 import { renderListenerProbeList } from "./probes";
 import { BOOT_ROLLBACK_UNIT } from "./recoverService";
 import { renderConnectionRelayFiles } from "./relay";
-import { renderAutoUpgradeExclusions } from "./updates";
 import { listRequiredLuaFiles } from "./requestQueue";
 import type { SampleAppFiles } from "../tiers/app/samples";
 import { requireDatabaseCluster } from "../tiers/database/cluster";
@@ -41,7 +32,6 @@ import {
 import { renderBackendFiles } from "./backendOptions";
 import { renderOwnConfigFiles, renderOwnSecretFiles } from "./ownConfig";
 import { renderMonitoringFiles } from "../tiers/monitoring/render/files";
-import { SYSCTL_FILE, CONNTRACK_DROP_IN, renderBootNetworkFiles } from "./system";
 import { renderAppServerFiles, renderAppSecrets } from "../tiers/app/render/server";
 import {
   renderDatabaseFiles,
@@ -49,6 +39,7 @@ import {
   type DatabaseSecrets,
   renderDatabaseSecretFiles,
 } from "../tiers/database/render/files";
+import { renderSystemFiles } from "./system";
 
 /** Renders all files that ha-cluster installs on a server, except secrets. */
 export function renderServerFiles(plan: Plan, node: PlannedServer, samples: SampleAppFiles): ConfigFile[] {
@@ -112,13 +103,14 @@ export function renderRoleSecretFiles(
 
 export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): ConfigFile[] {
   if (node.ownConfig) return [...renderOwnConfigFiles(node.ownConfig), ...renderHostIpv6Files(plan, node)];
-  const stanzas = loadBalancerInterfaceStanzas(plan, node);
   const binds = node.haproxy.frontends.flatMap((frontend) => frontend.binds);
-  const { flows, masquerade } = plan.firewall;
-  const [external, internal] = [node.externalInterface, node.internalInterface];
+  const gateway = {
+    internal: node.internalInterface,
+    external: node.externalInterface,
+    masquerade: plan.firewall.masquerade,
+  };
   const files = [
-    ...renderBootNetworkFiles(plan, stanzas),
-    file("/etc/ha-cluster/addresses", renderInterfaceAddressList(stanzas)),
+    ...renderSystemFiles(plan, node, { sysctls: LOAD_BALANCER_SYSCTLS, gateway }),
     file("/etc/ha-cluster/vips", renderVips(node)),
     file("/etc/ha-cluster/networks", renderPingTargets(node)),
     file(
@@ -129,18 +121,6 @@ export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): 
     ),
     file("/etc/ha-cluster/probes", renderListenerProbeList(node.haproxy)),
     ...(plan.packages.length > 0 ? [file(PINNED_PACKAGES_PATH, renderPinnedPackageVersions(plan))] : []),
-    file(SYSCTL_FILE, LOAD_BALANCER_SYSCTLS),
-    file(
-      "/etc/nftables.conf",
-      renderNftables(
-        [
-          { device: external, flows: flows["lb-external"] },
-          { device: internal, flows: flows["lb-internal"] },
-        ],
-        { gateway: { internal, external, masquerade } },
-      ),
-    ),
-    CONNTRACK_DROP_IN,
     ...renderConnectionRelayFiles(node.relay),
     file("/etc/systemd/system/ha-cluster-recover.service", BOOT_ROLLBACK_UNIT),
     file("/etc/keepalived/keepalived.conf", renderKeepalived(node.hostname, node.syncGroup)),
@@ -154,10 +134,7 @@ export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): 
     ...renderAcmeFiles(plan, node),
     ...listRequiredLuaFiles(node.haproxy),
     renderSandboxDropIn("haproxy", HAPROXY_SANDBOX_OVERRIDES),
-    ...renderOperatorSshKeyFiles(plan),
     ...renderDeployJumpFiles(plan),
-    SSHD_LIMITS_FILE,
-    ...renderAutoUpgradeExclusions(),
   ];
   return node.host ? selectExistingHostFiles(plan, node, files) : files;
 }
