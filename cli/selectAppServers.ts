@@ -1,9 +1,9 @@
-import { type DeployedCluster, type DeployedMachine, readDeployedCluster } from "../clients/pulumi/deployed";
+import type { DeployedCluster, DeployedMachine } from "../clients/pulumi/deployed";
 import type { AppServerAccess } from "../operations/app/appServerAccess";
-import { openSelectedStack, type StackSelection } from "./options";
-import { notDeployedMessage } from "./runCommand";
+import type { StackSelection } from "./options";
 import { UsageError } from "./subcommand";
 import { getAppGroupName } from "../core/state/ServerFiles";
+import { openDeployedStack } from "./openDeployedStack";
 
 export interface AppServerSelection extends StackSelection {
   group?: string;
@@ -11,9 +11,7 @@ export interface AppServerSelection extends StackSelection {
 }
 
 export async function readSelectedAppServers(options: AppServerSelection): Promise<AppServerAccess> {
-  const stack = await openSelectedStack(options);
-  const deployed = await readDeployedCluster(stack);
-  if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
+  const { deployed } = await openDeployedStack(options);
   return selectAppServers(deployed, options);
 }
 

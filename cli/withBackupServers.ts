@@ -1,10 +1,10 @@
 import { type BackupNodes, queryBackupNodes, listStoresWithBackups } from "../operations/backup/nodes";
 import { awaitUnlessInterrupted } from "../clients/interruption";
 import { detectDeployedDatabaseEngine } from "../core/tiers/database/engines";
-import { readDeployedCluster, openSshToDeployedServers } from "../clients/pulumi/deployed";
-import { openSelectedStack, type StackSelection } from "./options";
-import { notDeployedMessage } from "./runCommand";
+import { openSshToDeployedServers } from "../clients/pulumi/deployed";
+import type { StackSelection } from "./options";
 import { type OperationWords, withOperationLock } from "./withOperationLock";
+import { openDeployedStack } from "./openDeployedStack";
 
 /** The servers that take and restore backups. */
 export interface BackupServers {
@@ -27,10 +27,8 @@ export async function withBackupServers(
   action: (servers: BackupServers) => Promise<number>,
   operation?: OperationWords,
 ): Promise<number> {
-  const stack = await openSelectedStack(selection);
+  const { stack, deployed } = await openDeployedStack(selection);
   const stackName = stack.options.name;
-  const deployed = await readDeployedCluster(stack);
-  if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stackName));
   await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
   const run = async (): Promise<number> => {
     const databaseNodes = await awaitUnlessInterrupted(queryBackupNodes(fleet, deployed.machines));

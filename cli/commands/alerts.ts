@@ -1,7 +1,7 @@
 import { Argument, InvalidArgumentError } from "commander";
 import { getOperatorName } from "../../clients/git";
 import { awaitUnlessInterrupted } from "../../clients/interruption";
-import { type DeployedCluster, openSshToDeployedServers, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { type DeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { formatColumns } from "../../core/base/columns";
 import { formatUtcMinute } from "../../core/base/formatUtcMinute";
 import { findMonitoring, type MonitoringAccess } from "../../operations/alerts/monitoringAccess";
@@ -9,9 +9,10 @@ import { readAlerts } from "../../operations/alerts/readAlerts";
 import { sendTestAlerts } from "../../operations/alerts/sendTestAlerts";
 import { expireSilence, silenceAlerts } from "../../operations/alerts/silenceAlerts";
 import { formatAlerts, shortenSilenceId } from "../formatAlerts";
-import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
-import { notDeployedMessage, printAndReturnExitCode } from "../runCommand";
+import { addStackOptions, jsonOption, type StackSelection } from "../options";
+import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
+import { openDeployedStack } from "../openDeployedStack";
 
 interface AlertsOptions extends StackSelection {
   for?: string;
@@ -74,10 +75,8 @@ function checkAlertsUsage(options: AlertsOptions, action: string, names: string[
 
 async function runAlertsAction(options: AlertsOptions, [action = "list", ...names]: string[]): Promise<number> {
   checkAlertsUsage(options, action, names);
-  const stack = await openSelectedStack(options);
+  const { stack, deployed } = await openDeployedStack(options);
   const { name } = stack.options;
-  const deployed = await readDeployedCluster(stack);
-  if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(name), 2);
   await using fleet = openSshToDeployedServers(deployed);
   const access = findMonitoring(fleet, deployed);
   if (!access) return printAndReturnExitCode(describeMissingAlerts(name, deployed), 2);

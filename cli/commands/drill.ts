@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { readProjectFile, readStackFile } from "../../core/config/readStackFile";
 import { getStackFilePath } from "../../core/config/stackFiles";
@@ -96,15 +96,10 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
     ? loadStackFile(stackName, options.configFile, deployedLayout(await stack.deployed())).plan
     : filePlan;
   const folder = createPrivateFolder("drill");
-  const fleet = await Fleet.open(stack);
-  try {
-    return await withOperationLock(stack, await readDeployedCluster(stack), ["drill", options.fault], () =>
-      runDrill({ stackName, plan, lab, provider, fleet, certificateFolder: folder }, options),
-    );
-  } finally {
-    await fleet.close();
-    rmSync(folder, { recursive: true, force: true });
-  }
+  await using fleet = await Fleet.open(stack);
+  return await withOperationLock(stack, await readDeployedCluster(stack), ["drill", options.fault], () =>
+    runDrill({ stackName, plan, lab, provider, fleet, certificateFolder: folder }, options),
+  );
 }
 
 interface DrillContext {

@@ -1,12 +1,12 @@
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { interruptSignal } from "../../clients/interruption";
-import { openSshToDeployedServers, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { importFiles } from "../../operations/storage/importFiles";
-import { addStackOptions, openSelectedStack } from "../options";
-import { notDeployedMessage } from "../runCommand";
+import { addStackOptions } from "../options";
 import { type AppServerSelection, selectAppServers } from "../selectAppServers";
 import { type Subcommand, UsageError } from "../subcommand";
+import { openDeployedStack } from "../openDeployedStack";
 
 interface ImportFilesCommandOptions extends AppServerSelection {
   overwrite?: boolean;
@@ -33,9 +33,7 @@ export const subcommand: Subcommand<ImportFilesCommandOptions> = {
         `"${name!}" is not a folder on this machine. Unpack an archive first, or mount a remote folder with sshfs`,
       );
 
-    const stack = await openSelectedStack(options);
-    const deployed = await readDeployedCluster(stack);
-    if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
+    const { deployed } = await openDeployedStack(options);
     const { servers: group } = selectAppServers(deployed, options);
     const servers = deployed.machines.filter((machine) => group.some((member) => member.name === machine.name));
     await using fleet = openSshToDeployedServers(deployed);

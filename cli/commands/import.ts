@@ -2,13 +2,14 @@ import { basename, resolve } from "node:path";
 import { findImportTarget, importDump, unblockApplicationsAfterImport } from "../../operations/backup/importDump";
 import { checkDumpFile } from "../../operations/backup/readDump";
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
-import { openSshToDeployedServers, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { confirm } from "../confirm";
-import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
-import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
+import { addStackOptions, type StackSelection, yesOption } from "../options";
+import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withOperationLock } from "../withOperationLock";
+import { openDeployedStack } from "../openDeployedStack";
 
 interface ImportCommandOptions extends StackSelection {
   database: string;
@@ -41,11 +42,9 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
     const file = name === undefined ? undefined : resolve(folder ?? ".", name);
     if (file !== undefined) checkDumpFile(file);
 
-    const stack = await openSelectedStack(options);
-    const deployed = await readDeployedCluster(stack);
-    if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
-    const fleet = openSshToDeployedServers(deployed, { ownSession: true });
-    return withOperationLock(
+    const { stack, deployed } = await openDeployedStack(options);
+    await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
+    return await withOperationLock(
       stack,
       deployed,
       ["import", file ? basename(file) : "--reopen", `--database ${database}`],
@@ -64,6 +63,6 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
         });
         return 0;
       },
-    ).finally(() => fleet.close());
+    );
   },
 };

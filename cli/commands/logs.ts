@@ -1,16 +1,15 @@
 import { InvalidArgumentError, Option } from "commander";
-import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import { DEFAULT_LOG_LINES, printAppLogs } from "../../operations/app/printAppLogs";
 import { describeMissingServers } from "../../operations/deploy/connectToGroup";
 import { printLogsWithDeployKey } from "../../operations/deploy/deployRequests";
 import { type AccessLogOptions, printAccessLogs } from "../../operations/logs/printAccessLogs";
-import { addStackOptions, openSelectedStack } from "../options";
-import { notDeployedMessage } from "../runCommand";
+import { addStackOptions } from "../options";
 import { readSelectedAppServers } from "../selectAppServers";
 import { selectLoggingBalancers } from "../selectLoggingBalancers";
 import { type Subcommand, UsageError } from "../subcommand";
 import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../withDeployKey";
 import { silenceInterruptMessage } from "../../clients/interruption";
+import { openDeployedStack } from "../openDeployedStack";
 
 type LogsOptions = DeployKeySelection & AccessLogOptions & { requests?: boolean };
 
@@ -68,9 +67,7 @@ async function printRequests(options: LogsOptions): Promise<number> {
     throw new UsageError(
       "a deploy key cannot read the access log, which covers all groups. Run --requests in the Pulumi project, without --target and --key",
     );
-  const stack = await openSelectedStack(options);
-  const { machines, sshAccess } = await readDeployedCluster(stack);
-  if (machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
+  const { machines, sshAccess } = (await openDeployedStack(options)).deployed;
   const loadBalancers = selectLoggingBalancers(machines, options.server);
   silenceInterruptMessage();
   return (await printAccessLogs(loadBalancers, sshAccess, options)) ? 0 : 1;

@@ -11,18 +11,13 @@ import {
   describeUnreachableBalancers,
   formatBackendStatusTable,
 } from "../../operations/drain/messages";
-import { readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
+import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { formatBackendStatusJson } from "../jsonOutput";
-import {
-  addStackOptions,
-  jsonOption,
-  createMinimumNumberParser,
-  openSelectedStack,
-  type StackSelection,
-} from "../options";
-import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
+import { addStackOptions, jsonOption, createMinimumNumberParser, type StackSelection } from "../options";
+import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withOperationLock } from "../withOperationLock";
+import { openDeployedStack } from "../openDeployedStack";
 
 interface ServerOptions extends StackSelection {
   seconds: number;
@@ -61,9 +56,7 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   if (action !== "status" && names.length === 0)
     throw new UsageError(`name the servers for \`${action!}\`. List them with: ha-cluster server status`);
   if (options.json && action !== "status") throw new UsageError("--json works only with `server status`");
-  const stack = await openSelectedStack(options);
-  const deployed = await readDeployedCluster(stack);
-  if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(stack.options.name), 2);
+  const { stack, deployed } = await openDeployedStack(options);
   // Run ssh in its own process session to survive Ctrl-C, so that a drain or undrain reaches every load balancer.
   await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
   const actions = createServerDrainActions(fleet, deployed, (text) => console.log(text));

@@ -1,10 +1,9 @@
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
-import { readDeployedCluster } from "../../clients/pulumi/deployed";
-import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
-import { notDeployedMessage } from "../runCommand";
+import { addStackOptions, type StackSelection } from "../options";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withSshAgent } from "../../clients/ssh/withSshAgent";
 import { silenceInterruptMessage } from "../../clients/interruption";
+import { openDeployedStack } from "../openDeployedStack";
 
 interface SshOptions extends StackSelection {
   tty?: boolean;
@@ -35,9 +34,8 @@ async function runSshSubcommand(options: SshOptions, [name, ...args]: string[]):
   const command = args[0] === "--" ? args.slice(1) : args;
   if (command[0]?.startsWith("-"))
     throw new UsageError(`put ${command[0]} before the server name: ha-cluster ssh [options] ${name!} [command]`);
-  const stack = await openSelectedStack(options);
-  const { machines, sshAccess } = await readDeployedCluster(stack);
-  if (machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
+  const { stack, deployed } = await openDeployedStack(options);
+  const { machines, sshAccess } = deployed;
   const server = machines.find((machine) => machine.name === name || machine.id === name)?.name;
   if (server === undefined)
     throw new UsageError(`unknown server "${name!}". Choose one of: ${machines.map(({ id }) => id).join(", ")}`);

@@ -1,15 +1,16 @@
 import { writeFileSync } from "node:fs";
 import { awaitUnlessInterrupted } from "../../clients/interruption";
-import { openSshToDeployedServers, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { findMonitoring } from "../../operations/alerts/monitoringAccess";
 import { readAlerts } from "../../operations/alerts/readAlerts";
 import { renderStatusPage } from "../../operations/status/page/renderStatusPage";
 import { readMetricHistory } from "../../operations/status/readMetricHistory";
 import { gatherStatus } from "../../operations/status/status";
 import { formatStatus, listStatusSections } from "../formatStatus";
-import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
-import { errorMessage, printAndReturnExitCode, notDeployedMessage } from "../runCommand";
+import { addStackOptions, jsonOption, type StackSelection } from "../options";
+import { errorMessage } from "../runCommand";
 import type { Subcommand } from "../subcommand";
+import { openDeployedStack } from "../openDeployedStack";
 
 interface StatusOptions extends StackSelection {
   json?: boolean;
@@ -37,10 +38,8 @@ export const subcommand: Subcommand<StatusOptions> = {
 };
 
 async function printStatus(options: StatusOptions): Promise<number> {
-  const stack = await openSelectedStack(options);
+  const { stack, deployed } = await openDeployedStack(options);
   const { name } = stack.options;
-  const deployed = await readDeployedCluster(stack);
-  if (deployed.machines.length === 0) return printAndReturnExitCode(notDeployedMessage(name), 2);
   await using fleet = openSshToDeployedServers(deployed);
   const monitoring = findMonitoring(fleet, deployed);
   const [inspected, alerts, history] = await awaitUnlessInterrupted(
