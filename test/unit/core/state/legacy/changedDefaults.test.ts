@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeClientImpact } from "../../../../core/state/legacy/clientImpact";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { stateOf, toBundles } from "../../../support/state";
+import { describeClientImpact } from "../../../../../core/state/legacy/clientImpact";
+import { parseDeployedState } from "../../../../../core/state/parseState";
+import { createPlan } from "../../../../../core/plan/plan";
+import { dualStack, type RawStack, specOf } from "../../../../support/specs";
+import { stateOf, toBundles } from "../../../../support/state";
 
 function deploy(web: RawStack, clients: RawStack): ReturnType<typeof parseDeployedState> {
   const keys = { services: { web: { http: 80, ...web } }, clients, appServers: { app: { runtime: "java" } } };
