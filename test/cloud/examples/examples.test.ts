@@ -58,9 +58,8 @@ describe("the example stack files for Wagtail, FastAPI, Spring Boot and Redmine"
   let stack: Stack;
 
   async function publishWagtailPage(fields: Record<string, string>): Promise<void> {
-    const sites = await wagtail.page("/admin/api/main/pages/?child_of=root");
-    const home = (JSON.parse(sites) as { items: { id: number }[] }).items[0]!;
-    await submitForm(wagtail, `/admin/pages/add/home/homepage/${home.id}/`, { ...fields, "action-publish": "yes" });
+    const [, homeId] = /href="\/admin\/pages\/(\d+)\/">\s*\d+ Page/.exec(await wagtail.page("/admin/"))!;
+    await submitForm(wagtail, `/admin/pages/add/home/homepage/${homeId!}/`, { ...fields, "action-publish": "yes" });
   }
 
   before(async () => {
