@@ -8,7 +8,6 @@ import type { PlannedServer } from "../core/plan/plan";
 import { datacenterOf } from "../core/diff/checks/departures";
 import { getStoreNameOfServer } from "../core/tiers/store/stores";
 import type { DeployedServer } from "../core/state/deployed";
-import type { PlannedAndDeployedServer } from "../core/diff/matched";
 
 /**
  * Declares the steps that run before a server is stopped: updating its SSH access, and draining it. A drain command
@@ -21,19 +20,12 @@ export function prepareServerForStop(
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
-  const { decommissionReasons, resized, replaced, kept } = context.change;
+  const { decommissions, kept } = context.change;
   const loginSteps = updateSshAccess(id, ssh, context, opts, dependencies);
-  const reason = decommissionReasons[id];
-  const isThisServer = ({ planned }: PlannedAndDeployedServer): boolean => planned.id === id;
-  if (reason !== undefined)
-    return [
-      drainServer(id, { role, ssh, label: reason, isDue: [...resized, ...replaced].some(isThisServer) }, opts, [
-        ...dependencies,
-        ...loginSteps,
-      ]),
-    ];
+  const step = decommissions[id];
+  if (step) return [drainServer(id, { role, ssh, ...step }, opts, [...dependencies, ...loginSteps])];
   // `pulumi up --refresh` may also stop an unchanged server, so keep the rollout order: servers must not stop together.
-  return kept.some(isThisServer) ? [...dependencies, ...loginSteps] : loginSteps;
+  return kept.some(({ planned }) => planned.id === id) ? [...dependencies, ...loginSteps] : loginSteps;
 }
 
 /** Builds the SSH connection to a deployed server, with the credentials that it has before this run. */
@@ -49,13 +41,7 @@ export type ConnectToDeployedServer = (
  * by then the other databases have passed their health checks without it.
  */
 export function decommissionDepartingServers(
-  {
-    leaving: all,
-    unreachable,
-    decommissionReasons,
-    removedByPeers,
-    kept,
-  }: Pick<Change, "leaving" | "unreachable" | "decommissionReasons" | "removedByPeers" | "kept">,
+  { leaving: all, unreachable, decommissions, kept }: Change,
   connect: ConnectToDeployedServer,
   opts: { parent: pulumi.Resource },
 ): pulumi.Resource[] {
@@ -76,8 +62,7 @@ export function decommissionDepartingServers(
   );
   const steps: pulumi.Resource[] = [];
   const decommission = ({ id, role }: DeployedServer, route: SshConnection): void => {
-    const isDue = !removedByPeers.includes(id);
-    steps.push(drainServer(id, { role, ssh: route, label: decommissionReasons[id]!, isDue }, opts, steps.slice(-1)));
+    steps.push(drainServer(id, { role, ssh: route, ...decommissions[id]! }, opts, steps.slice(-1)));
   };
   for (const server of internalServers) {
     const jump = connections.get(`lb-${datacenterOf(server.id)}`) ?? [...connections.values()][0];

@@ -1,5 +1,5 @@
 import type { ConfigFile } from "../../core/base/file";
-import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../../core/render/bundle";
+import { bundleFiles, parseBundle } from "../../core/render/bundle";
 
 /** A version of the configuration files to deploy: unchanged, with every file changed, or with one line changed. */
 export type ConfigVariant = "base" | "full" | "line";
@@ -32,7 +32,7 @@ export function applyConfigVariant(file: ConfigFile, variant: ConfigVariant): Co
 
 /** Applies the benchmark's test change to every file in a server's file bundle. */
 export function applyVariantToBundle(text: string, variant: ConfigVariant): string {
-  return bundleFiles(parseBundleFiles(text).map((file) => applyConfigVariant(file, variant)));
+  return bundleFiles((parseBundle(text) as ConfigFile[]).map((file) => applyConfigVariant(file, variant)));
 }
 
 function withLastLineTwice(text: string): string {
@@ -43,13 +43,4 @@ function raiseServerTimeout(text: string): string {
   const [before, after] = ["timeout server 60s", "timeout server 61s"];
   if (!text.includes(before)) throw new Error(`haproxy.cfg has no "${before}", which the benchmark changes`);
   return text.replace(before, after);
-}
-
-function parseBundleFiles(text: string): ConfigFile[] {
-  const sections = text.split(new RegExp(`^${BUNDLE_HEADER_PREFIX}`, "m")).slice(1, -1);
-  return sections.map((section) => {
-    const [header, ...lines] = section.split("\n");
-    const [path, mode] = header!.split(" ");
-    return { path: path!, mode: mode as ConfigFile["mode"], text: lines.join("\n") };
-  });
 }

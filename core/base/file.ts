@@ -16,6 +16,8 @@ export const SERVER_SCRIPTS_DIR = "/opt/ha-cluster";
  */
 export const PINNED_PACKAGES_PATH = "/etc/ha-cluster/packages";
 
+export const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
+
 /** Describes a server file that every user can read (mode 0644). */
 export function file(path: string, text: string): ConfigFile {
   return { path, mode: "0644", text };

@@ -86,6 +86,7 @@ export interface Change
   extends
     MatchedServers,
     SshAccessChanges,
+    Pick<Deployed, "isBootstrapped" | "bootstrappedGroups">,
     Pick<OperatorOverrides, "mayReplace">,
     Pick<CloudFacts, "enablesPortSecurity"> {
   /** Whether the stack has no servers yet. */
@@ -94,12 +95,6 @@ export interface Change
   lostAccess: string[];
   /** IDs of all servers and existing hosts that have received a configuration. */
   configuredServers: string[];
-  /** Whether a database was ever configured, even if its server no longer exists. */
-  isBootstrapped: boolean;
-  /**
-   * Server name prefixes of the application groups that were ever configured, even if their servers no longer exist.
-   */
-  bootstrappedGroups: string[];
   /** IDs of the deployed servers that must not be recreated merely because their Neutron ports were deleted. */
   protectedServers: string[];
   /**
@@ -135,18 +130,10 @@ export interface Change
   rejoining: string[];
   /** IDs of the servers that stay in the plan and that are unhealthy or drained. */
   unhealthy: string[];
-  /**
-   * IDs of the departing servers that an interrupted run had already decommissioned, and that a peer may have removed
-   * since. Decommissioning cannot be repeated, because it queries the peers, whose firewalls now drop these servers.
-   */
-  removedByPeers: string[];
   /** IDs in `mayReplace` whose servers already match the stack file. */
   leftoverMayReplace: string[];
-  /**
-   * The reason for decommissioning each server that will be stopped or removed, by ID. Other servers keep their last
-   * reason. A retry changes the text, because Pulumi only reruns a Command whose text has changed.
-   */
-  decommissionReasons: Record<string, string>;
+  /** The pending or most recent step that takes a server out of service before it is stopped or removed, by ID. */
+  decommissions: Record<string, OneTimeStep>;
   /**
    * The events that make Pulumi repeat each server's configuration push and health check, by server ID: a
    * decommissioning, a two-step rollout or an interrupted run. Only the latter also repeats the other steps of a push.
@@ -213,18 +200,20 @@ export function computeClusterChange(
   const isBeingRepaired = ({ current }: PlannedAndDeployedServer): boolean => mayRepair.includes(current.hostname);
   const [replaced, resized, postponed] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
   const zoneMoves = planZoneMoves(kept, replaced, cloud.zones, cloud.zoneCapacity ?? {});
-  const forgotten = leaving.filter((each) => each.isDecommissioned && mayBeBlockedByPeerFirewall(each, kept, deployed));
+  // A server that an interrupted run has decommissioned, and that a peer may have removed since, cannot repeat the
+  // step: it queries the peers, whose firewalls now drop this server.
+  const toRemove = leaving.filter(
+    (each) => !each.isDecommissioned || !mayBeBlockedByPeerFirewall(each, kept, deployed),
+  );
   const stopReasons = new Map([
     ...[...resized, ...replaced].map(({ current, reasons }) => [current.id, reasons.join(", ")] as const),
-    ...leaving.filter((each) => !forgotten.includes(each)).map(({ id }) => [id, REMOVAL_REASON] as const),
+    ...toRemove.map(({ id }) => [id, REMOVAL_REASON] as const),
   ]);
-  const serversById = Object.fromEntries(
-    [...kept.map(({ current }) => current), ...leaving].map((each) => [each.id, each]),
-  );
-  const decommissionReasons = mapValues(
-    serversById,
-    ({ id, labels }) => planOneTimeStep(stopReasons.get(id), labels.farewell)?.label,
-  );
+  const decommissions: Change["decommissions"] = {};
+  for (const { id, labels } of [...kept.map(({ current }) => current), ...leaving]) {
+    const step = planOneTimeStep(stopReasons.get(id), labels.farewell);
+    if (step) decommissions[id] = step;
+  }
   const transitions = planTemporaryConfigs(plan, kept, deployed);
   const pause = planConnectionDrainPause(transitions, kept, deployed);
   const backendTransition = planBackendTransition(plan, deployed);
@@ -250,10 +239,14 @@ export function computeClusterChange(
   const computeTriggers = (step: PushStep): Record<string, string> =>
     mapValues(deployed.steps[step], ({ trigger }, id) => {
       const rollout = { number, isComplete: isComplete || settled.includes(id) };
-      if (step !== "config") return computePushTrigger(trigger, [], false, rollout);
-      const events = [decommissionReasons[id], transitions[id]?.label].filter((each) => each !== undefined);
-      const isDue = stopReasons.has(id) || transitions[id]?.isDue === true;
-      return computePushTrigger(trigger, events, isDue, rollout);
+      const events = step === "config" ? [decommissions[id], transitions[id]].filter((each) => each !== undefined) : [];
+      const isDue = events.some((each) => each.isDue);
+      return computePushTrigger(
+        trigger,
+        events.map(({ label }) => label),
+        isDue,
+        rollout,
+      );
     });
   return {
     isFirstDeployment: deployed.servers.length === 0,
@@ -289,11 +282,10 @@ export function computeClusterChange(
     unhealthy: [...kept.map(({ current }) => current), ...plan.appServers.filter(({ host }) => host)]
       .filter(({ hostname }) => unhealthy.includes(hostname))
       .map(({ id }) => id),
-    removedByPeers: forgotten.map(({ id }) => id),
     leftoverMayReplace: kept
       .filter((pair) => mayReplace.includes(pair.planned.id) && describeReasonsToRecreate(pair, cloud).length === 0)
       .map(({ planned }) => planned.id),
-    decommissionReasons,
+    decommissions,
     pushTriggers: Object.fromEntries(PUSH_STEPS.map((step) => [step, computeTriggers(step)])) as Change["pushTriggers"],
     transitions,
     ...(pause && { pause }),

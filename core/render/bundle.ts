@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import type { ConfigFile } from "../base/file";
 
 /** The prefix of each file's header line in a file bundle (several files joined into one text). */
-export const BUNDLE_HEADER_PREFIX = "==> ";
+const BUNDLE_HEADER_PREFIX = "==> ";
 const BUNDLE_END = `${BUNDLE_HEADER_PREFIX}end\n`;
 
 /**

@@ -8,11 +8,10 @@ import type { InterfaceStanza } from "../render/network";
 import type { DeployedMachine } from "./inventory";
 import { parseBundle } from "../render/bundle";
 import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH, OWN_CONFIG_MARKER_PATH } from "../base/ownConfig";
-import { PINNED_PACKAGES_PATH } from "../base/file";
+import { PINNED_PACKAGES_PATH, SYSCTL_FILE } from "../base/file";
 
 export const APP_ENV_FILE = "/etc/ha-cluster/app.env";
 export const FIREWALL_FILE = "/etc/nftables.conf";
-export const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
 
 export interface DeployedBackend {
   name: string;
@@ -237,4 +236,9 @@ function toEndpoint(address: string | undefined, port: string | undefined): Bind
 
 export function getAppGroupName({ id, files }: Pick<DeployedMachine, "id" | "files">): string {
   return new ServerFiles(files).getAppGroup(id);
+}
+
+/** The files that were deployed to a machine, or to any of several. */
+export function filesOf(...machines: readonly { files: readonly { path: string; text: string }[] }[]): ServerFiles {
+  return new ServerFiles(machines.flatMap(({ files }) => files));
 }

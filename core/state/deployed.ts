@@ -4,7 +4,7 @@ import type { Role } from "../plan/servers";
 import type { RecordedReleases } from "../tiers/app/release";
 import type { DeployedFrontNetwork, SecretVersions } from "../config/spec";
 import type { SecretVersion } from "../plan/versions";
-import { ServerConfig } from "./ServerFiles";
+import type { ServerConfig } from "./ServerFiles";
 import type { CommandFacts } from "./commandText";
 import type { DeployedInventory, RunAuthor } from "./inventory";
 
@@ -165,7 +165,7 @@ export interface LastRollout {
   by?: RunAuthor;
   /** The text stored in OpenStack to record the run's number and author; see program/cloud/runNotes.ts. */
   note?: string;
-  /** The versions of the derived passwords and SSH keys that servers may have; see secretVersions.ts. */
+  /** The versions of the derived passwords and SSH keys that servers may have; see core/diff/secretVersions.ts. */
   versions?: ActiveSecretVersions;
   /** Digests of the certificates that the load balancers may serve. Older ha-cluster versions did not record them. */
   certificates?: string[];

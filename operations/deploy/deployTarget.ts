@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { DEPLOY_SETTINGS_FILE, type DeploySettings } from "../../core/tiers/app/deployKeys";
 import type { AppServerAccess } from "../app/appServerAccess";
-import { ServerFiles } from "../../core/state/ServerFiles";
+import { filesOf } from "../../core/state/ServerFiles";
 
 // The values end up in ssh's arguments and files, so the patterns are strict.
 const nameSchema = z.string().regex(/^[A-Za-z0-9][\w.-]*$/);
@@ -28,7 +28,7 @@ export type DeployTarget = z.infer<typeof targetSchema>;
 export const EXPORT_HINT = "Ask the operator for a current target file, from: ha-cluster deploy --export";
 
 export function createDeployTarget({ servers, sshAccess }: AppServerAccess): DeployTarget {
-  const settings = new ServerFiles(servers.flatMap(({ files }) => files)).readJson(DEPLOY_SETTINGS_FILE);
+  const settings = filesOf(...servers).readJson(DEPLOY_SETTINGS_FILE);
   if (!settings) throw new Error("The group has no deploy keys. Set appServers.<name>.deployKeys, and run: pulumi up");
   const describeHost = (name: string): DeployTarget["servers"] => {
     const address = sshAccess.ssh[name]?.split("@").at(-1);

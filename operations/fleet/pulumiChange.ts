@@ -9,7 +9,7 @@ import type { ClusterSummary } from "../../core/plan/describe";
 import type { StackOutcome } from "./collectRows";
 import { type FleetMember, quoteFailure } from "./fleetMember";
 import type { FleetChange } from "./rollOutInWaves";
-import { changedFiles } from "../../core/render/bundle";
+import { listChangedStepFiles } from "../../core/state/parseStep";
 
 export interface MemberPreview extends StackOutcome {
   /** The number of resources for each Pulumi operation, such as `create` or `update`. */
@@ -56,8 +56,7 @@ async function previewMember(member: FleetMember): Promise<MemberPreview> {
 /** Describes a change on an existing host. The program's own summary lists only the servers that it creates. */
 function describeHostStep({ op, type, urn, old, new: planned }: StepEventMetadata): string[] {
   if (op === "same" || type !== REMOTE_COMMAND_TYPE) return [];
-  const [before, after] = [old, planned].map((state): unknown => state?.inputs.stdin);
-  const files = typeof before === "string" && typeof after === "string" ? changedFiles(before, after) : [];
+  const files = listChangedStepFiles(old, planned);
   return [`${getUrnName(urn)}: ${op} ${files.map((path) => basename(path)).join(", ")}`.trim()];
 }
 

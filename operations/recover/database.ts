@@ -3,9 +3,9 @@ import type { DatabaseEngine } from "../../core/tiers/database/engine";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { detectWitnessDaemon } from "../../core/tiers/database/witness";
-import { ServerFiles } from "../../core/state/ServerFiles";
 import { type SshClient, SSH_FAILURE_EXIT_CODE, FIRST_COMMAND, LONG_COMMAND } from "../../clients/ssh/sshClient";
 import type { ExecResult } from "../../clients/exec";
+import { filesOf } from "../../core/state/ServerFiles";
 
 type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server">;
 
@@ -42,9 +42,7 @@ export async function recoverDatabase(
 ): Promise<string> {
   const databases = machines.flatMap((machine) => {
     const found = detectDeployedDatabaseEngine(machine.files);
-    return found
-      ? { ...machine, address: new ServerFiles([found.facts]).findSetting("NODE")!, engine: found.engine }
-      : [];
+    return found ? { ...machine, address: filesOf(machine).findSetting("NODE")!, engine: found.engine } : [];
   });
   if (databases.length === 0) throw new Error("this stack has no database servers managed by ha-cluster");
   const { quorumRecovery: without } = databases[0]!.engine;
@@ -121,7 +119,7 @@ async function connectToWitness(
   { fleet }: DatabaseRecoveryActions,
 ): Promise<(RecoveryServer & { unit: string; firstResult: ExecResult }) | undefined> {
   for (const machine of machines) {
-    const unit = detectWitnessDaemon(new ServerFiles(machine.files))?.unit;
+    const unit = detectWitnessDaemon(filesOf(machine))?.unit;
     if (unit !== undefined)
       return { ...machine, unit, firstResult: await fleet.run(machine.name, "true", FIRST_COMMAND) };
   }

@@ -17,17 +17,12 @@ import {
   type DeployedMachine,
   openSshToDeployedServers,
 } from "../../clients/pulumi/deployed";
-import {
-  REMOTE_COMMAND_TYPE,
-  getUrnName,
-  type ExportedDeployment,
-  type StateResource,
-  CLUSTER_TYPE,
-  PROTECTION_TYPE,
-} from "../../core/state/resources";
+import type { ExportedDeployment } from "../../core/state/resources";
 import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login";
-import { readInput } from "../../core/state/StateIndex";
-import { withLogin } from "../../core/state/commandText";
+import {
+  type DetectedSecretVersions,
+  recordDetectedSecretVersions,
+} from "../../core/state/recordDetectedSecretVersions";
 
 /*
  * A restored state may predate a secret rotation, so ha-cluster would use an SSH key that servers no longer accept.
@@ -44,13 +39,6 @@ const MAX_SSH_KEY_ATTEMPTS = 5;
 export interface ServerSecretFiles {
   user: string;
   text: string;
-}
-
-/** The logins and secret versions found on the servers, to be written to the state. */
-export interface DetectedSecretVersions {
-  /** The working SSH user and key version (see core/state/login.ts) by server ID, where the Pulumi state differs. */
-  logins: Record<string, string>;
-  versions: ActiveSecretVersions;
 }
 
 export interface SecretVersionDetectionResult {
@@ -194,34 +182,4 @@ export function detectSecretVersions(
     }),
   );
   return found.some(({ isNew }) => isNew) || Object.keys(logins).length > 0 ? { logins, versions } : undefined;
-}
-
-/**
- * Records the servers' secret versions in the Pulumi state as an interrupted rotation. The next `pulumi up` then
- * reconfigures every server, which is needed because other changes since the state was saved are unknown.
- */
-export function recordDetectedSecretVersions(
-  deployment: ExportedDeployment,
-  { logins, versions }: DetectedSecretVersions,
-): ExportedDeployment {
-  const { resources = [] } = deployment;
-  const cluster = resources.find(({ type }) => type === CLUSTER_TYPE);
-  const rolloutRecord = {
-    number: 0,
-    left: {},
-    steps: [],
-    made: [],
-    ...(cluster?.outputs?.["rollout"] as object | undefined),
-  };
-  const updateResource = (each: StateResource): StateResource => {
-    if (each === cluster) return { ...each, outputs: { ...each.outputs, rollout: { ...rolloutRecord, versions } } };
-    if (each.type === PROTECTION_TYPE)
-      return { ...each, outputs: { ...each.outputs, rollout: rolloutRecord.number - 1 } };
-    const login =
-      each.type === REMOTE_COMMAND_TYPE ? logins[/^(.+)-scripts$/.exec(getUrnName(each.urn))?.[1] ?? ""] : undefined;
-    if (login === undefined) return each;
-    const create = withLogin(readInput(each, "create"), login);
-    return { ...each, inputs: { ...each.inputs, create } };
-  };
-  return { ...deployment, resources: resources.map(updateResource) };
 }

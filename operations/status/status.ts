@@ -11,11 +11,12 @@ import { getLastTestRestores } from "../verify/checks/testRestores";
 import { isMaster, type InspectedServer } from "../verify/checks/vrrp";
 import { inspectServers, type UnreachableServer } from "../verify/gather/machine";
 import { checkNfsMount, checkStorage } from "../verify/checks/storage";
-import { formatDrbdState, readStorageSetting, summarizeStorageCluster } from "../verify/storageCluster";
+import { STORAGE_SETTINGS_FILE } from "../../core/tiers/storage/storage";
+import { formatDrbdState, summarizeStorageCluster } from "../verify/storageCluster";
 import type { AlertStatus } from "../alerts/readAlerts";
 import { type ClusterServerStatus, listServerStatuses } from "./listServerStatuses";
 import { parseRecoveryGaps, type RecoveryGap } from "../backup/recoveryGaps";
-import { ServerFiles } from "../../core/state/ServerFiles";
+import { ServerFiles, filesOf } from "../../core/state/ServerFiles";
 
 /** The output of `ha-cluster status --json`, documented in docs/status.md. */
 export interface ClusterStatus {
@@ -157,7 +158,7 @@ function summarizeStorageStatus(
   machines: DeployedCluster["machines"],
   inspections: readonly InspectedServer[],
 ): Pick<ClusterStatus, "storage"> {
-  const vip = readStorageSetting(machines, "VIP");
+  const vip = filesOf(...machines).readSettings(STORAGE_SETTINGS_FILE)["VIP"];
   if (vip === undefined) return {};
   const cluster = summarizeStorageCluster(machines, inspections);
   const servers = cluster.nodes.map((node): StorageStatus["servers"][number] => {

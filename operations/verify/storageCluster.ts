@@ -2,7 +2,7 @@ import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { STORAGE_SETTINGS_FILE } from "../../core/tiers/storage/storage";
 import type { InspectedServer } from "./checks/vrrp";
 import type { PacemakerStatus, StorageFacts } from "./gather/storageFacts";
-import { ServerFiles } from "../../core/state/ServerFiles";
+import { filesOf } from "../../core/state/ServerFiles";
 
 /** A storage server with its observed state, which is absent if the server could not be inspected. */
 export interface StorageNode extends Partial<StorageFacts> {
@@ -24,7 +24,10 @@ export function summarizeStorageCluster(
   machines: readonly DeployedMachine[],
   inspections: readonly InspectedServer[],
 ): StorageCluster {
-  const dataNodes = readStorageSetting(machines, "DATA_NODES")?.split(" ") ?? [];
+  const dataNodes =
+    filesOf(...machines)
+      .readSettings(STORAGE_SETTINGS_FILE)
+      ["DATA_NODES"]?.split(" ") ?? [];
   const nodes = machines
     .filter(({ role }) => role === "storage")
     .map(({ name }): StorageNode => {
@@ -36,14 +39,6 @@ export function summarizeStorageCluster(
     primaries: nodes.filter(({ drbd }) => drbd?.role === "Primary").map(({ name }) => name),
     pacemaker: nodes.find(({ pacemaker }) => pacemaker?.hasQuorum)?.pacemaker,
   };
-}
-
-/** Reads a value from the settings file that was deployed to the storage servers. */
-export function readStorageSetting(
-  machines: readonly DeployedMachine[],
-  key: "DATA_NODES" | "VIP",
-): string | undefined {
-  return new ServerFiles(machines.flatMap(({ files }) => files)).readSettings(STORAGE_SETTINGS_FILE)[key];
 }
 
 /** Returns the reason why `verify --repair` must not change the storage servers, or undefined if it may. */

@@ -43,11 +43,11 @@ export function databaseCredentialsOf(
 }
 
 /** Detects a deployed server's engine from its settings file, `/etc/ha-cluster/NAME`. */
-export function detectDeployedDatabaseEngine<File extends { path: string }>(
-  files: readonly File[],
-): { name: string; engine: DatabaseEngine; facts: File } | undefined {
-  return Object.entries(DATABASE_ENGINES).flatMap(([name, engine]) => {
-    const facts = files.find(({ path }) => path === `/etc/ha-cluster/${name}`);
-    return facts ? { name, engine, facts } : [];
-  })[0];
+export function detectDeployedDatabaseEngine(
+  files: readonly { path: string }[],
+): { name: string; engine: DatabaseEngine } | undefined {
+  const found = Object.entries(DATABASE_ENGINES).find(([name]) =>
+    files.some(({ path }) => path === `/etc/ha-cluster/${name}`),
+  );
+  return found && { name: found[0], engine: found[1] };
 }

@@ -4,8 +4,7 @@ import type { PreviewStep } from "../../../clients/pulumi/previewSteps";
 import type { NeutronSecurityGroupRule } from "../../../clients/openstack/neutron";
 import { CAPACITY_PROBE_METADATA_KEY, type NovaServer } from "../../../clients/openstack/nova";
 import { REMOTE_COMMAND_TYPE, COPY_TO_REMOTE_TYPE, getUrnName, getUrnType } from "../../../core/state/resources";
-import { readInput } from "../../../core/state/StateIndex";
-import { withTrigger } from "../../../core/state/commandText";
+import { haveSameScript } from "../../../core/state/parseStep";
 
 /**
  * The Pulumi type of the Nova key pair that earlier releases created. The drift check skips the key pair, because only
@@ -163,12 +162,11 @@ export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
  * after:` comment that forces a rerun (see core/state/pushTriggers.ts).
  */
 function isUnchangedRedeploy({ urn, diffReasons = [], oldState, newState }: PreviewStep): boolean {
-  const [before, after] = [oldState, newState].map((state) => withTrigger(readInput(state, "create"), undefined));
   return (
     getUrnType(urn) === REMOTE_COMMAND_TYPE &&
     diffReasons.length > 0 &&
     diffReasons.every((key) => key === "create" || key === "update") &&
-    before === after
+    haveSameScript(oldState, newState)
   );
 }
 

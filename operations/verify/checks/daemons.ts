@@ -9,7 +9,6 @@ import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts, SystemdUnitStatus } from "../gather/facts";
-import { isManagedFile } from "./network";
 import { findStoreOfServer } from "../../../core/tiers/store/stores";
 import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
@@ -17,7 +16,7 @@ import { PROXY_UNIT } from "../../../core/tiers/app/proxy/proxyFiles";
 import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage";
 import { ACCESS_LOG_SERVICE } from "../../../core/plan/accessLog";
 import { MONITORING_UNITS } from "../../../core/tiers/monitoring/monitoring";
-import { FIREWALL_FILE, ServerFiles } from "../../../core/state/ServerFiles";
+import { FIREWALL_FILE, ServerFiles, filesOf } from "../../../core/state/ServerFiles";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
@@ -133,7 +132,7 @@ export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "r
 /** Checks that each daemon is running, is enabled at boot, and has loaded the current version of its files. */
 export function checkDaemons(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   return listDaemons(machine)
-    .filter((daemon) => daemon.requiresFile === undefined || isManagedFile(machine, daemon.requiresFile))
+    .filter((daemon) => daemon.requiresFile === undefined || filesOf(machine).has(daemon.requiresFile))
     .flatMap((daemon) => checkDaemon(machine, facts, daemon));
 }
 

@@ -5,7 +5,7 @@ import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { FileFacts, MachineFacts } from "../gather/facts";
 import type { PushedFile } from "../../../core/state/pushedFiles";
 import { OWN_FILE_PATH_PATTERN } from "../../../core/base/ownConfig";
-import { usesOwnConfig } from "./network";
+import { filesOf } from "../../../core/state/ServerFiles";
 
 /** Checks that every deployed file is unchanged, and that the scripts folder contains no other files. */
 export function checkDeployedFiles(machine: DeployedMachine, facts: MachineFacts): Finding[] {
@@ -79,7 +79,7 @@ function checkDeployedFile(machine: DeployedMachine, file: PushedFile, facts: Fi
   const findings: Finding[] = [];
   if (!facts.isUnchanged)
     findings.push(createRedeployFinding(file.part, { ...base, ...describeFirstDifference(file, facts.text) }));
-  const keepsHostPermissions = OWN_FILE_PATH_PATTERN.test(file.path) && usesOwnConfig(machine);
+  const keepsHostPermissions = OWN_FILE_PATH_PATTERN.test(file.path) && filesOf(machine).usesOwnConfig;
   if (!keepsHostPermissions && (facts.mode !== file.mode || facts.owner !== file.owner)) {
     findings.push(
       createRedeployFinding(file.part, {

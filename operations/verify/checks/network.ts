@@ -2,30 +2,17 @@ import { formatEndpoint } from "../../../core/config/ip";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
-import { OWN_CONFIG_MARKER_PATH } from "../../../core/base/ownConfig";
-import { FIREWALL_FILE, SYSCTL_FILE, ServerFiles } from "../../../core/state/ServerFiles";
+import { FIREWALL_FILE, filesOf } from "../../../core/state/ServerFiles";
+import { SYSCTL_FILE } from "../../../core/base/file";
 
 const RELAY_FILE = "/etc/ha-cluster/relay";
 
 /** The settings of relay.sh. With any other value, open IPv4 connections hang after a planned handover. */
 const RELAY_SYSCTLS = ["all", "ha-relay"].map((device) => [`net.ipv4.conf.${device}.rp_filter`, "0"] as const);
 
-/**
- * Whether ha-cluster deploys this file to the server. On existing hosts, the operator manages the firewall and
- * sysctl files.
- */
-export function isManagedFile(machine: DeployedMachine, path: string): boolean {
-  return machine.files.some((file) => file.path === path);
-}
-
-/** Whether the load balancer runs the operator's own haproxy.cfg and keepalived.conf. */
-export function usesOwnConfig(machine: DeployedMachine): boolean {
-  return isManagedFile(machine, OWN_CONFIG_MARKER_PATH);
-}
-
 /** Returns the deployed sysctl values by name. A name may contain wildcards. */
 export function getDeployedSysctls(machine: DeployedMachine): Map<string, string> {
-  const files = new ServerFiles(machine.files);
+  const files = filesOf(machine);
   return new Map([...files.sysctls, ...(files.has(RELAY_FILE) ? RELAY_SYSCTLS : [])]);
 }
 
@@ -34,7 +21,7 @@ export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Fin
   const createFinding = (what: string, expected: string, found: string): Finding =>
     createRedeployFinding("config", { check: "network", where: machine.name, what, expected, found });
   const findings: Finding[] = [];
-  for (const { device, gateway, ...own } of new ServerFiles(machine.files).addresses) {
+  for (const { device, gateway, ...own } of filesOf(machine).addresses) {
     const address = `${own.address}/${own.prefixLength}`;
     if (!facts.addresses.has(`${device} ${address}`)) findings.push(createFinding(address, `on ${device}`, "missing"));
     if (gateway !== undefined && !facts.routes.has(`${device} ${gateway}`)) {
@@ -48,7 +35,7 @@ export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Fin
   }
   if (machine.role !== "load-balancer") return findings;
 
-  if (isManagedFile(machine, SYSCTL_FILE)) findings.push(...checkNonlocalBind(facts, createFinding));
+  if (filesOf(machine).has(SYSCTL_FILE)) findings.push(...checkNonlocalBind(facts, createFinding));
   for (const line of facts.staticVipConfigLines) {
     const [file = "", number = "", text = ""] = line.split(/:(\d+):/);
     const finding = createFinding(
@@ -87,7 +74,7 @@ function withManualFix({ check, where, what, severity, expected, found }: Findin
 
 /** Checks that the loaded nftables rules match /etc/nftables.conf. */
 export function checkFirewall(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  if (facts.firewallDiff.length === 0 || !isManagedFile(machine, FIREWALL_FILE)) return [];
+  if (facts.firewallDiff.length === 0 || !filesOf(machine).has(FIREWALL_FILE)) return [];
   const linesWithPrefix = (sign: string): string[] =>
     facts.firewallDiff.filter((line) => line.startsWith(sign)).map((line) => line.slice(1).trim());
   const [missing, added] = [linesWithPrefix("<"), linesWithPrefix(">")];
@@ -109,7 +96,7 @@ function summarizeLines(lines: readonly string[]): string {
 
 /** Checks that HAProxy listens on exactly the planned endpoints, even on a load balancer that holds no VIP. */
 export function checkHaproxyListeners(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const expected = new ServerFiles(machine.files).listeners.map(formatEndpoint);
+  const expected = filesOf(machine).listeners.map(formatEndpoint);
   const findings: Finding[] = [];
   const finding = (what: string, wanted: string, found: string): Finding =>
     createRedeployFinding("config", { check: "listeners", where: machine.name, what, expected: wanted, found });
@@ -122,7 +109,7 @@ export function checkHaproxyListeners(machine: DeployedMachine, facts: MachineFa
     }
   }
   // The operator's own haproxy.cfg can have further listeners, such as port ranges and peers.
-  if (usesOwnConfig(machine)) return deduplicateFindings(findings);
+  if (filesOf(machine).usesOwnConfig) return deduplicateFindings(findings);
   for (const { endpoint: listener, program } of facts.listeners) {
     if (program === "haproxy" && !expected.includes(listener)) {
       findings.push(finding(listener, "haproxy does not listen", "haproxy listens"));

@@ -7,7 +7,7 @@ import type { MachineFacts } from "../gather/facts";
 import { checkUnreplicatedTables } from "./unreplicatedTables";
 import type { InspectedServer } from "./vrrp";
 import { isWriterBackend } from "../../../core/tiers/store/stores";
-import { ServerFiles } from "../../../core/state/ServerFiles";
+import { filesOf } from "../../../core/state/ServerFiles";
 
 /**
  * Checks that HAProxy on this load balancer reports every backend server as UP.
@@ -95,20 +95,18 @@ export const NOT_RESPONDING_SUFFIX = "does not answer";
 export function checkDatabases(inspectedServers: readonly InspectedServer[], absent: number): Finding[] {
   const nodes = inspectedServers.flatMap(({ machine, facts }) => {
     const deployed = detectDeployedDatabaseEngine(machine.files);
-    return deployed ? checkDatabaseNode(machine.name, deployed, facts.database, absent) : [];
+    return deployed ? checkDatabaseNode(machine, deployed.engine, facts.database, absent) : [];
   });
   return [...nodes, ...checkUnreplicatedTables(inspectedServers)];
 }
 
 function checkDatabaseNode(
-  where: string,
-  {
-    engine: { title, parseStatus: read, ports },
-    facts,
-  }: { engine: DatabaseEngine; facts: { path: string; text: string } },
+  machine: DeployedMachine,
+  { title, parseStatus: read, ports }: DatabaseEngine,
   status: ReadonlyMap<string, string>,
   absent: number,
 ): Finding[] {
+  const where = machine.name;
   const base = { check: "databases", where } as const;
   const state = read(status);
   const problems = state?.problems ?? [
@@ -116,7 +114,7 @@ function checkDatabaseNode(
   ];
   if (!state || problems.length > 0)
     return problems.map((each) => createRedeployFinding("config", { ...base, ...each }));
-  const expectedSize = (new ServerFiles([facts]).findSetting("NODES") ?? "").split(" ").length;
+  const expectedSize = (filesOf(machine).findSetting("NODES") ?? "").split(" ").length;
   const findings = state.drift.map((each) => createRedeployFinding("config", { ...base, ...each }));
   if (state.warning) findings.push({ ...base, severity: "warning", ...state.warning });
   if (

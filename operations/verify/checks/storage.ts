@@ -6,7 +6,7 @@ import type { MachineFacts } from "../gather/facts";
 import type { PacemakerStatus } from "../gather/storageFacts";
 import { formatDrbdState, isAnyNodeInMaintenance, type StorageCluster, type StorageNode } from "../storageCluster";
 import { checkDisk } from "./system";
-import { ServerFiles } from "../../../core/state/ServerFiles";
+import { filesOf } from "../../../core/state/ServerFiles";
 
 /** What `ha-cluster verify` prints instead of a host name for a problem of the whole storage cluster. */
 const CLUSTER = "storage";
@@ -161,7 +161,7 @@ function formatCommandHint(command: string): string {
 }
 
 export function hasSharedFolders(machine: DeployedMachine): boolean {
-  return new ServerFiles(machine.files).readList(SHARED_FOLDERS_FILE).length > 0;
+  return filesOf(machine).readList(SHARED_FOLDERS_FILE).length > 0;
 }
 
 /** Checks the NFS mount of an application server with shared folders. */

@@ -2,8 +2,7 @@ import { holdsVip } from "../../../clients/vipHolders";
 import { type Finding, createRedeployFinding, REPAIR_COMMAND } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
-import { usesOwnConfig } from "./network";
-import { ServerFiles } from "../../../core/state/ServerFiles";
+import { filesOf } from "../../../core/state/ServerFiles";
 
 /** A deployed server and the facts collected from it. */
 export interface InspectedServer {
@@ -19,7 +18,8 @@ export interface InspectedServer {
  */
 export function checkVrrp(inspectedServers: readonly InspectedServer[], allInspected: boolean): Finding[] {
   const balancers = inspectedServers.filter(({ machine }) => machine.role === "load-balancer");
-  if (balancers.some(({ machine }) => usesOwnConfig(machine))) return checkIndependentVips(balancers, allInspected);
+  if (balancers.some(({ machine }) => filesOf(machine).usesOwnConfig))
+    return checkIndependentVips(balancers, allInspected);
   const groups = unique(
     balancers.flatMap(({ facts }) => [...facts.runtimeStatusFiles.keys()].filter((name) => isVrrpGroupStateFile(name))),
   );
@@ -37,7 +37,8 @@ const isVrrpGroupStateFile = (mark: string): boolean => mark.startsWith("group-"
 
 export function isMaster({ machine, facts }: InspectedServer): boolean {
   // The operator's own keepalived.conf does not record its VRRP states.
-  if (usesOwnConfig(machine)) return listVipAddresses(machine).some((vip) => holdsVip(facts.addresses, vip));
+  if (filesOf(machine).usesOwnConfig)
+    return filesOf(machine).vipAddresses.some((vip) => holdsVip(facts.addresses, vip));
   return [...facts.runtimeStatusFiles].some(([mark, state]) => isVrrpGroupStateFile(mark) && state === "MASTER");
 }
 
@@ -62,7 +63,7 @@ function checkSingleVrrpMaster(balancers: readonly InspectedServer[], group: str
 function checkVips(balancers: readonly InspectedServer[], allInspected: boolean): Finding[] {
   const vips = new Set(
     balancers
-      .flatMap(({ machine }) => new ServerFiles(machine.files).vips)
+      .flatMap(({ machine }) => filesOf(machine).vips)
       .map((vip) => `${vip.interface} ${vip.address}/${vip.prefixLength}`),
   );
   return [...vips].flatMap((vip) => {
@@ -107,7 +108,7 @@ function checkVips(balancers: readonly InspectedServer[], allInspected: boolean)
 
 /** Checks that each VIP has one holder. Independent VRRP instances may have different masters. */
 function checkIndependentVips(balancers: readonly InspectedServer[], allInspected: boolean): Finding[] {
-  return unique(balancers.flatMap(({ machine }) => listVipAddresses(machine))).flatMap((vip): Finding[] => {
+  return unique(balancers.flatMap(({ machine }) => filesOf(machine).vipAddresses)).flatMap((vip): Finding[] => {
     const holders = balancers.filter(({ facts }) => holdsVip(facts.addresses, vip)).map(({ machine }) => machine.name);
     if (holders.length === 1 || (holders.length === 0 && !allInspected)) return [];
     return [
@@ -122,10 +123,6 @@ function checkIndependentVips(balancers: readonly InspectedServer[], allInspecte
       },
     ];
   });
-}
-
-export function listVipAddresses(machine: DeployedMachine): string[] {
-  return new ServerFiles(machine.files).vipAddresses;
 }
 
 function checkMaintenanceMode(machine: DeployedMachine, facts: MachineFacts): Finding[] {

@@ -4,10 +4,9 @@ import { connect } from "node:net";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
 import { listVipPorts } from "../../../core/plan/ownConfig/planOwnHaproxy";
-import { usesOwnConfig } from "../checks/network";
-import { ServerFiles } from "../../../core/state/ServerFiles";
 import type { SshClient } from "../../../clients/ssh/sshClient";
 import { readSshTimeout } from "../../../clients/ssh/sshTimeout";
+import { filesOf } from "../../../core/state/ServerFiles";
 
 /** The result of connecting to one port of a VIP. */
 export interface VipPortProbe {
@@ -22,7 +21,7 @@ export async function probeVipPorts(
   fleet: Pick<SshClient, "run">,
   machines: readonly DeployedMachine[],
 ): Promise<VipPortProbe[]> {
-  const balancers = machines.filter(usesOwnConfig);
+  const balancers = machines.filter((machine) => filesOf(machine).usesOwnConfig);
   const endpoints = new Map(balancers.flatMap(listVipEndpoints).map((each) => [each.join(" "), each]));
   const probes = await Promise.all(
     [...endpoints.values()].map(async ([address, port]) => ({ address, port, result: await probePort(address, port) })),
@@ -40,7 +39,7 @@ export async function probeVipPorts(
 }
 
 function listVipEndpoints(machine: DeployedMachine): [address: string, port: number][] {
-  const { haproxy, vipAddresses } = new ServerFiles(machine.files);
+  const { haproxy, vipAddresses } = filesOf(machine);
   return vipAddresses.flatMap((vip) => listVipPorts(haproxy, vip).map((port): [string, number] => [vip, port]));
 }
 

@@ -5,7 +5,7 @@ import { type AppServerSelection, selectAppServers } from "../../../cli/selectAp
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 
 function select(options: AppServerSelection, ids = ["web-dc1-1", "web-dc1-2", "api-dc1-1"]): string[] {
-  const files = [{ text: "DATACENTER=dc1\n" }];
+  const files = [{ path: "/etc/ha-cluster/app.env", text: "DATACENTER=dc1\n" }];
   const machines = ids.map(
     (id) => ({ id, name: `acme-${id}`, role: "app-server", files, commands: { config: "urn" } }) as DeployedMachine,
   );

@@ -20,7 +20,7 @@ describe("changing the image", () => {
       fc.property(fc.subarray(ALL_SERVER_IDS), fc.constantFrom("debian-12", NEWER_IMAGE), (named, image) => {
         const { change, problems } = diffAgainstDefault(dualStack({ image, mayReplace: named }));
         assert.deepEqual(replacedServerIds(change).sort(), image === NEWER_IMAGE ? [...named].sort() : []);
-        assert.deepEqual(Object.keys(change.decommissionReasons).sort(), replacedServerIds(change).sort());
+        assert.deepEqual(Object.keys(change.decommissions).sort(), replacedServerIds(change).sort());
         assert.deepEqual(problems, []);
       }),
     );
@@ -55,7 +55,7 @@ describe("changing the image", () => {
       change.resized.map(({ planned }) => planned.id),
       ["lb-dc3", "lb-dc2"],
     );
-    assert.equal(change.decommissionReasons["lb-dc1"], `image debian-12 (id-of-de) to ${NEWER_IMAGE}`);
+    assert.equal(change.decommissions["lb-dc1"]!.label, `image debian-12 (id-of-de) to ${NEWER_IMAGE}`);
   });
 
   test("is refused if the decommission script is not installed, or a datacenter is removed in the same run", () => {
@@ -123,7 +123,7 @@ describe("while a server is missing or its setup is unfinished", () => {
           NO_CLOUD_FACTS,
           gone ? lost(id) : unfinished(id),
         );
-        assert.deepEqual([replacedServerIds(change), change.resized, change.decommissionReasons], [[], [], {}]);
+        assert.deepEqual([replacedServerIds(change), change.resized, change.decommissions], [[], [], {}]);
         assert.deepEqual(
           change.postponed.map(({ planned }) => planned.id).sort(),
           ALL_SERVER_IDS.filter((each) => each !== id).sort(),

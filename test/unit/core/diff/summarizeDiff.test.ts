@@ -12,6 +12,7 @@ import { SAMPLES } from "../../../support/samples";
 import { parseDeployedState } from "../../../../core/state/parseState";
 import type { StateResource } from "../../../../core/state/resources";
 import { changedFiles } from "../../../../core/render/bundle";
+import { mapValues } from "../../../../core/base/records";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
@@ -200,7 +201,7 @@ describe("the decommission step", () => {
     state: (all: StateResource[]) => StateResource[] = (all) => all,
   ): Record<string, string> => {
     const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
-    return computeClusterChange(createPlan(specOf(now)), standing).decommissionReasons;
+    return mapValues(computeClusterChange(createPlan(specOf(now)), standing).decommissions, ({ label }) => label);
   };
 
   test("runs only on servers that will be stopped", () => {
@@ -227,16 +228,16 @@ describe("the decommission step", () => {
       each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
     const forgets = (id: string) => pushed(id, { stdin: renderConfigTextByServer(two, SAMPLES)[id] });
     const next = (state: StateResource[]): unknown[] => {
-      const { removedByPeers, decommissionReasons } = computeClusterChange(two, parseDeployedState(state));
-      return [removedByPeers, decommissionReasons["db-dc2"]];
+      const { isDue, label } = computeClusterChange(two, parseDeployedState(state)).decommissions["db-dc2"]!;
+      return [isDue, label];
     };
     const built = stateOf(createPlan(specOf(dualStack())));
     const left = said("leaves")(built);
-    assert.deepEqual(next(left.map(forgets("db-dc3"))), [["db-dc2"], "leaves"]);
-    assert.deepEqual(next(left.map(forgets("lb-dc3"))), [[], "leaves, again"]);
-    assert.deepEqual(next(built.map(forgets("db-dc3"))), [[], "leaves"]);
+    assert.deepEqual(next(left.map(forgets("db-dc3"))), [false, "leaves"]);
+    assert.deepEqual(next(left.map(forgets("lb-dc3"))), [true, "leaves, again"]);
+    assert.deepEqual(next(built.map(forgets("db-dc3"))), [true, "leaves"]);
     const served = pushed("db-dc2", { create: "push # after: leaves" });
-    assert.deepEqual(next(left.map(forgets("db-dc3")).map(served)), [[], "leaves, again"]);
+    assert.deepEqual(next(left.map(forgets("db-dc3")).map(served)), [true, "leaves, again"]);
   });
 
   test("runs again when a resize is retried", () => {

@@ -28,7 +28,7 @@ describe("changing a datacenter's availability zone", () => {
     const now = stackWithZones({ dc3: "dc4" }, dc3);
     const { change } = diffAgainstDefault(now, { images: {}, zones: zonesFromState(diffAgainstDefault(now).change) });
     assert.deepEqual(replacedServerIds(change), ["lb-dc3", "db-dc3", "app-dc3-1"]);
-    assert.equal(change.decommissionReasons["lb-dc3"], "zone dc3 to dc4");
+    assert.equal(change.decommissions["lb-dc3"]!.label, "zone dc3 to dc4");
   });
 
   test("is refused unless mayReplace lists all affected servers, and the error names them", () => {
@@ -44,7 +44,7 @@ describe("changing a datacenter's availability zone", () => {
     const zones = Object.fromEntries(dc3.map((id) => [id, "ams-3"]));
     const { change, problems } = diffAgainstDefault(now, { images: {}, zones });
     assert.deepEqual(replacedServerIds(change), []);
-    assert.deepEqual(change.decommissionReasons, {});
+    assert.deepEqual(change.decommissions, {});
     assert.deepEqual(problems, []);
   });
 

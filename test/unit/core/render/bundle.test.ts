@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { compactBundle, extractSharedFileContents, bundleFiles, expandBundle } from "../../../../core/render/bundle";
+import {
+  compactBundle,
+  extractSharedFileContents,
+  bundleFiles,
+  expandBundle,
+  parseBundle,
+  diffBundles,
+  applyBundleDiff,
+} from "../../../../core/render/bundle";
 import { fc } from "../../../support/randomCases";
 
 describe("bundle", () => {
@@ -25,6 +33,33 @@ describe("bundle", () => {
       () => bundleFiles([{ path: "/etc/a", mode: "0644", text: "x\n==> /etc/shadow 0644 root:root\n" }]),
       /\/etc\/a/,
     );
+  });
+
+  const FILES = fc
+    .dictionary(
+      fc.constantFrom("/etc/a", "/etc/b", "/etc/b/c"),
+      fc.constantFrom("\n", "a\n", "a\n\n", "a ==> b\n==>\n"),
+    )
+    .map((texts) =>
+      Object.keys(texts)
+        .sort()
+        .map((path) => ({ path, mode: "0640" as const, text: texts[path]! })),
+    );
+
+  test("a bundle is parsed into the files that it was built from", () => {
+    fc.assert(
+      fc.property(FILES, (files) => {
+        assert.deepEqual(
+          parseBundle(bundleFiles(files)),
+          files.map((file) => ({ ...file, owner: "root:root" })),
+        );
+      }),
+    );
+  });
+
+  test("the difference between two bundles turns one into the other", () => {
+    const bundles = FILES.map(bundleFiles);
+    fc.assert(fc.property(bundles, bundles, (old, now) => applyBundleDiff(old, diffBundles(old, now)) === now));
   });
 
   test("a compacted bundle omits the shared texts, and expands to the original", () => {

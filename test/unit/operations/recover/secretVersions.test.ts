@@ -3,11 +3,7 @@ import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../core/diff/change";
 import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
 import { createPlan } from "../../../../core/plan/plan";
-import {
-  type ServerSecretFiles,
-  detectSecretVersions,
-  recordDetectedSecretVersions,
-} from "../../../../operations/recover/secretVersions";
+import { type ServerSecretFiles, detectSecretVersions } from "../../../../operations/recover/secretVersions";
 import { renderAppServerSecretFiles } from "../../../../core/tiers/app/render/server";
 import { renderVrrpPassword } from "../../../../core/render/keepalived";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
@@ -18,6 +14,7 @@ import { stateOf } from "../../../support/state";
 import { parseDeployedState } from "../../../../core/state/parseState";
 import type { StateResource } from "../../../../core/state/resources";
 import { formatSshUserAndKeyVersions } from "../../../../core/state/login";
+import { recordDetectedSecretVersions } from "../../../../core/state/recordDetectedSecretVersions";
 
 const secrets = new DerivedSecrets(SECRETS.root);
 const planWithVersions = (secretVersions: SecretVersions) => createPlan(specOf(dualStack({ secretVersions })));
