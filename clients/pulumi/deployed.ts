@@ -3,7 +3,7 @@ import { type SshAccess, buildSshAccess } from "./sshAccess";
 import type { StateResource, ExportedDeployment } from "../../core/state/resources";
 import { parseDeployedState } from "../../core/state/parseState";
 import type { Deployed } from "../../core/state/deployed";
-import type { DeployedInventory, DeployedPort, DeployedMachine } from "../../core/state/inventory";
+import type { DeployedInventory } from "../../core/state/inventory";
 import { SshClient, type SshClientOptions } from "../ssh/sshClient";
 
 export type { DeployedMachine, DeployedPort } from "../../core/state/inventory";

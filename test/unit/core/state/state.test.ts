@@ -3,9 +3,6 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readInput } from "../../../../core/state/StateIndex";
-import { parseCommandText } from "../../../../core/state/commandText";
-import { parseBundle, expandBundle, fileInBundle } from "../../../../core/render/bundle";
 
 const ROOT = join(__dirname, "../../../..");
 const CALLERS = ["cli", "operations", "program", "components", "clients", "core/diff"];
