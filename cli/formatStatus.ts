@@ -44,6 +44,14 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
       ? ["Backends: unknown, because HAProxy could not be queried on any load balancer"]
       : formatStatusSection(`Backends (reported by ${reportedBy})`, backends.map(formatBackendRow)),
     formatStatusSection(
+      "Workers",
+      (status.workers ?? []).map(({ group, name, singleton, servers }) => [
+        group,
+        name,
+        `${singleton && servers.length > 1 ? "CONFLICT: " : ""}${servers.join(", ") || "NOT RUNNING"}`,
+      ]),
+    ),
+    formatStatusSection(
       "Databases",
       databases.map(({ server, role, state }) => [server, role, state]),
     ),

@@ -52,6 +52,7 @@ export function formatReleasesJson(servers: readonly ServerReleases[], errors: r
       previous: server.previous ?? null,
       inStackFile: server.inStackFile ?? null,
       installed: server.installed,
+      failed: server.failed,
       origins: server.origins,
     })),
     errors,

@@ -24,6 +24,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   server: "Take servers out of rotation, or put them back",
   deploy: "Deploy a release with a deploy key, without Pulumi",
   release: "List application releases, or switch to another one",
+  restart: "Restart the application and its workers, one drained server at a time",
   patch: "Update packages and reboot, one server at a time",
   replace: "Recreate a broken server",
   backup: "Take, list or test backups",

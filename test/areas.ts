@@ -10,7 +10,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   tools: { description: "The lab's own cloud tests, and the property tests with ten times the cases", minutes: 21 },
   "load-balancers": { description: "ACME, certificates, health checks and difficult handovers", minutes: 10 },
   serving: { description: "Each application runtime behind HAProxy", minutes: 11 },
-  releases: { description: "Builds, rollouts, deploy keys, jobs, `exec` and `logs`", minutes: 20 },
+  releases: { description: "Builds, rollouts, deploy keys, workers, jobs, `exec` and `logs`", minutes: 28 },
   "existing-hosts": { description: "Adopting and releasing existing hosts, and `ownConfig`", minutes: 18 },
   galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 30 },
   postgresql: { description: "PostgreSQL's failover, data-loss guards, settings and users", minutes: 23 },

@@ -152,7 +152,8 @@ function formatReleases(servers: readonly ServerReleases[]): string {
     .flatMap((server) => [
       server.name,
       ...server.installed.map(
-        (release) => `  ${release}${formatOrigin(server.origins?.[release])}${formatReleaseStatus(release, server)}`,
+        (release) =>
+          `  ${release}${formatOrigin(server.origins?.[release])}${formatReleaseStatus(release, server, servers)}`,
       ),
     ])
     .join("\n");
@@ -162,11 +163,15 @@ function formatOrigin(origin: ReleaseOrigin | undefined): string {
   return origin ? `  ${origin.time}  ${origin.commit ?? "no commit"}  ${origin.deployer}` : "";
 }
 
-function formatReleaseStatus(release: string, { running, previous, inStackFile }: ServerReleases): string {
+function formatReleaseStatus(release: string, server: ServerReleases, all: readonly ServerReleases[]): string {
+  const { running, previous, inStackFile } = server;
+  // A rollout stops at the first failure, so most servers never try a broken release.
+  const failedOn = all.filter(({ failed }) => failed?.includes(release)).map(({ name }) => name);
   const labels = [
     ...(release === running ? ["running"] : []),
     ...(release === previous ? ["previous"] : []),
     ...(release === inStackFile ? ["in the stack file"] : []),
+    ...(failedOn.length > 0 ? [`failed on ${failedOn.join(" and ")}`] : []),
   ];
   return labels.length === 0 ? "" : `  (${labels.join(", ")})`;
 }

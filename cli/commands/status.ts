@@ -21,7 +21,7 @@ export const subcommand: Subcommand<StatusOptions> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        "Show the firing alerts, VIP holders, backends, database and storage roles, certificate expiry dates and last backups. Needs SSH access, but no cloud credentials. For a full health check, use `ha-cluster verify`.",
+        "Show the firing alerts, VIP holders, backends, workers, database and storage roles, certificate expiry dates and last backups. Needs SSH access, but no cloud credentials. For a full health check, use `ha-cluster verify`.",
       )
       .addOption(jsonOption("the status"))
       .option(

@@ -16,6 +16,7 @@ import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNe
 import { normalizePem } from "./pem";
 import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots";
 import {
+  type AppServers,
   type HealthCheck,
   MAX_DATACENTERS,
   type Secrets,
@@ -104,7 +105,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       ...(group.shared && { shared: sortUnique(group.shared.map(normalizeReleasePath)) }),
       ...pickAppOptions(group),
       ...(isJarRelease(group.release) && group.command === undefined && { jar: RELEASE_JAR_NAME }),
-      workers: sortedEntries(group.workers),
+      ...buildWorkers(group.workers),
       environment: sortedEntries(group.environment),
       secrets: sortedKeys(group.secrets).sort(),
       addresses: sortedAddresses(group.addresses ?? []),
@@ -508,5 +509,16 @@ function buildCertificates(file: StackFile): Pick<Spec, "certificates" | "acmeCe
       certificate === undefined ? [] : [{ name, certificate: normalizePem(certificate) }],
     ),
     ...(acmeCertificates.length > 0 && { acmeCertificates }),
+  };
+}
+
+function buildWorkers(
+  workers: StackFile["appServers"][string]["workers"],
+): Pick<AppServers, "workers" | "singletonWorkers"> {
+  const entries = sortedEntries(workers);
+  const singletonWorkers = entries.flatMap(([name, each]) => (typeof each !== "string" && each.singleton ? name : []));
+  return {
+    workers: entries.map(([name, each]) => [name, typeof each === "string" ? each : each.command]),
+    ...(singletonWorkers.length > 0 && { singletonWorkers }),
   };
 }

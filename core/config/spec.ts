@@ -339,6 +339,8 @@ export interface AppServers extends AppOptions {
   shared?: string[];
   /** Background commands that run in the release folder on each server, sorted by name. */
   workers: [name: string, command: string][];
+  /** The names of the workers that run on one elected server. Absent if there are none. */
+  singletonWorkers?: string[];
   /** Environment variables of the application, sorted by name. */
   environment: [name: string, value: string][];
   /** The sorted names of the secret environment variables. Their values are in {@link Secrets}. */

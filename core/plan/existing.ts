@@ -99,6 +99,7 @@ export function planAppGroupSettings(spec: Spec, group: AppServers): Omit<AppSer
     ...planMailSettings(group),
     pages: planPageUrls(spec, group.name),
     workers: group.workers,
+    ...(group.singletonWorkers && { singletonWorkers: group.singletonWorkers }),
     uses: group.uses,
     ...(group.shared && { shared: group.shared }),
     environment: [

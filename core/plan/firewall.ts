@@ -106,7 +106,9 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
     why,
   });
   const ping: FirewallRule = { family: "ipv4", protocol: "icmp", ...internal, why: "ping and errors" };
-  const hasJobs = servers.apps.some(({ jobs = {} }) => Object.keys(jobs).length > 0);
+  const hasElections = spec.appServers.some(
+    (group) => Object.keys(group.jobs ?? {}).length > 0 || group.singletonWorkers,
+  );
   const flows: ByFirewallZone<FirewallRule[]> = {
     "lb-external": planExternalFirewallRules(spec, servers),
     "lb-internal": [
@@ -130,7 +132,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
       tcp(HAPROXY_AGENT_PORT, balancers, "whether load balancers are to drain it"),
       // Admit the whole internal network, because peers may not have a new server's address yet. If they dropped its
       // queries, the new server would treat them as down and run their jobs a second time.
-      ...(hasJobs ? [tcp(HAPROXY_AGENT_PORT, internal, "election for scheduled jobs")] : []),
+      ...(hasElections ? [tcp(HAPROXY_AGENT_PORT, internal, "election for scheduled jobs")] : []),
       tcp(RELEASE_TRANSFER_PORT, apps, "an application server takes its release from another"),
       ping,
     ],

@@ -140,6 +140,8 @@ export interface AppServer extends Server, Omit<BackendServer, keyof Server> {
   pages: string[];
   /** Shell commands that run as background workers, by name. */
   workers: [name: string, command: string][];
+  /** The names of the workers that run on one elected server. Absent if there are none. */
+  singletonWorkers?: string[];
   /** The application's environment variables, in addition to the standard ones. */
   environment: [name: string, value: string][];
   /** Whether the application also has secret environment variables. */

@@ -3,6 +3,7 @@ import type { Role } from "../../core/plan/servers";
 import { findStoreOfServer } from "../../core/tiers/store/stores";
 import { checkDaemons, SYSTEMD_ACTIVE_STATE } from "../verify/checks/daemons";
 import type { InspectedServer } from "../verify/checks/vrrp";
+import { checkWorkers } from "../verify/checks/workers";
 
 export interface ClusterServerStatus {
   name: string;
@@ -11,7 +12,7 @@ export interface ClusterServerStatus {
   store?: string;
   /** Null if the stack outputs don't list the server, which can happen after a failed `pulumi up`. */
   datacenter: string | null;
-  /** Stopped daemons, and what the health check of a store or witness reports. */
+  /** Stopped daemons, crashing workers, and what the health check of a store or witness reports. */
   problems: string[];
 }
 
@@ -26,6 +27,8 @@ export function listServerStatuses(
     const stopped = (facts ? checkDaemons(machine, facts) : [])
       .filter(({ expected }) => expected === SYSTEMD_ACTIVE_STATE)
       .map(({ what, found }) => `${what} is not running (${found})`);
-    return { name, role, ...(store && { store }), datacenter, problems: [...stopped, ...(facts?.storeProblems ?? [])] };
+    const workers = (facts ? checkWorkers({ machine, facts }) : []).map(({ what, found }) => `${what} is ${found}`);
+    const problems = [...stopped, ...workers, ...(facts?.storeProblems ?? [])];
+    return { name, role, ...(store && { store }), datacenter, problems };
   });
 }

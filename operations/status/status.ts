@@ -9,6 +9,7 @@ import { findStoreOfServer, isWriterBackend } from "../../core/tiers/store/store
 import { getCertificateExpiries } from "../verify/checks/certificates";
 import { getLastTestRestores } from "../verify/checks/testRestores";
 import { isMaster, type InspectedServer } from "../verify/checks/vrrp";
+import { listWorkerStatuses, type WorkerStatus } from "../verify/checks/workers";
 import { inspectServers, type UnreachableServer } from "../verify/gather/machine";
 import { checkNfsMount, checkStorage } from "../verify/checks/storage";
 import { STORAGE_SETTINGS_FILE } from "../../core/tiers/storage/storage";
@@ -30,6 +31,8 @@ export interface ClusterStatus {
   /** The load balancer that `backends` and the database writer were read from: the active one, if it is reachable. */
   reportedBy: string | null;
   backends: BackendStatus[];
+  /** Absent if no reachable server has background workers. */
+  workers?: WorkerStatus[];
   databases: DatabaseStatus[];
   /** The status of the shared storage. Absent if the stack has none. */
   storage?: StorageStatus;
@@ -111,6 +114,7 @@ export function summarizeStatus(
   const holder = inspections
     .map(({ facts }) => parseLockHolder(facts.runtimeStatusFiles.get("operation")))
     .find(Boolean);
+  const workers = listWorkerStatuses(inspections);
   return {
     servers: listServerStatuses(machines, inspections),
     ...(holder && { operation: { command: holder.command, who: holder.who, since: holder.since } }),
@@ -121,6 +125,7 @@ export function summarizeStatus(
     })),
     reportedBy: reporter?.machine.name ?? null,
     backends,
+    ...(workers.length > 0 && { workers }),
     databases: machines
       .filter(({ role }) => role === "database" || role === "witness")
       .map(({ name, role }) => {

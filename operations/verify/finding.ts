@@ -27,6 +27,7 @@ export const VERIFY_CHECKS = [
   "backups",
   "stores",
   "storage",
+  "workers",
   "jobs",
   "pages",
   "certificates",

@@ -6,6 +6,7 @@ import { WrongCloudError } from "../recover/decide";
 import { listPendingRecoverySteps } from "../recover/pendingRecovery";
 import { checkBackups } from "./checks/backups";
 import { checkJobConnections, checkLastJobRuns } from "./checks/jobs";
+import { checkSingletonWorkers, checkWorkers } from "./checks/workers";
 import { checkPages } from "./checks/pages";
 import { checkPrimaryKeys } from "./checks/primaryKeys";
 import { checkSchemas } from "./checks/schemas";
@@ -248,6 +249,8 @@ export function evaluateObservations(
     ...checkDatabases(configured, countAbsentDatabases(deployed, observations)),
     ...checkStorage(storage),
     ...configured.flatMap(checkPages),
+    ...configured.flatMap(checkWorkers),
+    ...(configured.length === machines.length ? checkSingletonWorkers(configured) : []),
     ...checkLastJobRuns(configured),
     ...(configured.length === machines.length ? configured.flatMap(checkJobConnections) : []),
     ...checkPrimaryKeys(configured),

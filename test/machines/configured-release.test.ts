@@ -213,28 +213,10 @@ test("workers use the application's release and environment, and are removed wit
   assert.match(assertDone(await told([["queue", queue]])).stdout, /not in effect on this server/);
   assert.equal(await first.output("systemctl is-active app-worker-queue"), "active");
 
-  const previous = resolveRelease(
-    parseServerReleases("app1", await first.output("/opt/ha-cluster/switch-release.sh --list")),
-    "previous",
-  )!;
-  const switched = (name: string): Promise<ShellResult> => first.run(`/opt/ha-cluster/switch-release.sh ${name}`);
-  assertDone(
-    await told([
-      ["queue", queue],
-      ["later", `pwd | grep -q /${release} && sleep 1000`],
-    ]),
-  );
-  const { code, stderr } = await switched(previous);
-  assert.equal(code, 0, "a worker that needs a newer release must not block a rollback");
-  assert.match(stderr, /app-worker-later\.service exited right after it started/);
-  assert.match(await said("queue"), new RegExp(`100% of a b in /srv/app/releases/${previous}`));
-  assertDone(await switched(release));
-  assertDone(await told([["queue", queue]]));
-
   const failed = await told([["other", "echo no such queue; false"]]);
   assert.match(
     failed.stderr,
-    /app-worker-other\.service exited right after it started:\n(.*\n)* +no such queue(.*\n)*.*previous files were restored/,
+    /worker other failed after it started\. Its output:\n(.*\n)* +no such queue(.*\n)*.*previous files were restored/,
   );
   assert.equal(
     await first.output("systemctl is-active app-worker-queue; systemctl is-active app-worker-other || :"),

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Adds the state of an application server's pages, scheduled jobs and NFS mount to the output of inspect.sh.
+# Adds the state of an application server's pages, workers, scheduled jobs and NFS mount to the output of inspect.sh.
 # NFS_MOUNT_POINT is empty if the server has no shared folders.
 set -eu
 
@@ -36,6 +36,9 @@ print_role_sections() {
         echo @job-unreachable
         print_unreachable_job_endpoints
     fi
+    echo @workers
+    # shellcheck disable=SC2016 # expanded by the inner shell
+    HERE=/opt/ha-cluster timeout 10 sh -c '. $HERE/common.sh && . $HERE/worker-state.sh && print_worker_states' </dev/null 2>/dev/null || :
     [ -n "$NFS_MOUNT_POINT" ] || return 0
     echo @nfs
     # A request to an unreachable hard mount blocks until it is killed, and must not keep the SSH session's streams open.

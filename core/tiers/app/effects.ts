@@ -12,6 +12,10 @@ const BUILD_CHANGE_EFFECT = defineStackKeyEffect(
 );
 const STARTUP_CHANGE_EFFECT = defineStackKeyEffect("restart", "Applications drain and restart one at a time");
 const SMTP_CHANGE_EFFECT = defineStackKeyEffect("reload", "Nothing restarts, and the next mail uses the new value");
+const WORKER_CHANGE_EFFECT = defineStackKeyEffect(
+  "reload",
+  "Each server restarts the background workers whose command changed, and stops removed workers. Workers also restart with every application release",
+);
 const JOB_CHANGE_EFFECT = defineStackKeyEffect(
   "reload",
   "The change applies from the job's next run. Removing a job stops a run in progress. The application does not restart",
@@ -75,11 +79,12 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.phpSettings.<name>": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.jobs.<name>.schedule": JOB_CHANGE_EFFECT,
   "appServers.<name>.jobs.<name>.command": JOB_CHANGE_EFFECT,
-  "appServers.<name>.workers.<name>": {
-    effect: "reload",
-    details:
-      "Each server restarts the background workers whose command changed, and stops removed workers. Workers also restart with every application release",
-  },
+  "appServers.<name>.workers.<name>": WORKER_CHANGE_EFFECT,
+  "appServers.<name>.workers.<name>.command": WORKER_CHANGE_EFFECT,
+  "appServers.<name>.workers.<name>.singleton": defineStackKeyEffect(
+    "reload",
+    "Each server in turn stops the worker and joins its election, or leaves the election and starts the worker. The application does not restart",
+  ),
   "appServers.<name>.migrate": {
     effect: "nothing",
     details: "The new migration command first runs when the next application release is deployed",

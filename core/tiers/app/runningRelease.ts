@@ -10,6 +10,8 @@ export interface ServerReleases {
   inStackFile?: string;
   /** All releases on the server, newest first. */
   installed: string[];
+  /** The installed releases whose last build, migration or start failed on this server. Absent if there are none. */
+  failed?: string[];
   /** The origins of the releases from `ha-cluster deploy`, by release. Absent if there are none. */
   origins?: Record<string, ReleaseOrigin>;
 }
@@ -32,7 +34,9 @@ export function parseServerReleases(name: string, text: string): ServerReleases 
     const [release = "", time = "", commit = "", deployer = ""] = line.split(" ");
     return [release, { time, commit: commit === UNKNOWN_COMMIT ? null : commit, deployer }];
   });
+  const failed = valuesOf("failed").filter((release) => valuesOf("has").includes(release));
   return {
+    ...(failed.length > 0 && { failed }),
     ...(origins.length > 0 && { origins: Object.fromEntries(origins) }),
     ...{ name, running, installed: valuesOf("has") },
     ...(previous !== undefined && { previous }),

@@ -27,6 +27,25 @@ const MAX_PROCESSES = 400;
  */
 const MAX_THREADS = 400;
 
+const workerSchema = z
+  .union([
+    text("a command", "php artisan queue:work"),
+    z.strictObject({
+      command: text("a command", "celery -A mysite beat").register(docs, {
+        description: "The worker's shell command",
+        limits: "one line",
+      }),
+      singleton: booleanSchema().optional().register(docs, {
+        description: "Set `true` to run the worker [on one elected server](workers.md#run-a-worker-on-one-server)",
+        default: "`false`",
+      }),
+    }),
+  ])
+  .register(fieldDescriptions, {
+    what: "a command, or a map with `command` and `singleton`,",
+    example: "php artisan queue:work",
+  });
+
 export const appServersSchema = z
   .record(
     z.string(),
@@ -92,7 +111,7 @@ export const appServersSchema = z
         }),
         ...appOptionsSchema.shape,
         workers: z
-          .record(z.string(), text("a command", "php artisan queue:work"))
+          .record(z.string(), workerSchema)
           .register(fieldDescriptions, {
             what: "a map of commands that run in addition to the application",
             example: '{ queue: "php artisan queue:work" }',
@@ -100,7 +119,7 @@ export const appServersSchema = z
           .optional()
           .register(docs, {
             description:
-              "A background command for each server, such as `php artisan queue:work`. It runs in the release folder with the application's user and environment, and is restarted when it exits",
+              "A [background worker](workers.md) for each server, such as `php artisan queue:work`, or a map of the keys below",
             limits: "one line; needs `release`; the name consists of lowercase letters, digits and hyphens",
           }),
         migrate: text("a command", "php artisan migrate --force").optional().register(docs, {

@@ -194,6 +194,20 @@ const AVAILABILITY_RULES: Record<string, AlertRule> = {
     summary: "<server> fails the health check of <proxy>",
     command: VERIFY,
   },
+  WorkerCrashing: {
+    expr: `sum by (customer, group, name) (${byServer("ha_cluster_worker_crashing", "group", "name")}) > 0`,
+    for: "5m",
+    severity: "critical",
+    summary: "The worker <name> of <group> is in a crash loop on {{ $value }} of its servers",
+    command: "ha-cluster logs --group <group> --since 15m",
+  },
+  WorkerNotRunning: {
+    expr: "max by (customer, group, name) (ha_cluster_worker_started) == 0",
+    for: "5m",
+    severity: "critical",
+    summary: "No server of <group> runs the worker <name>",
+    command: VERIFY,
+  },
   GatewayUnreachable: {
     expr: `${byServer("ha_cluster_gateway_reachable", "family")} == 0`,
     for: "2m",

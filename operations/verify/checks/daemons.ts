@@ -9,6 +9,7 @@ import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts, SystemdUnitStatus } from "../gather/facts";
+import { isSingletonWorker } from "./workers";
 import { findStoreOfServer } from "../../../core/tiers/store/stores";
 import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
@@ -114,7 +115,11 @@ const TIME_TOLERANCE_SECONDS = 0.1;
 /** Lists every daemon that may run on the server, including those that run only if a certain file is deployed. */
 export function listDaemons({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
   const optionalDaemons = files.flatMap(({ path }): Daemon[] => {
-    const [, appUnit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service|app-job-[^/]+\.timer)$/.exec(path) ?? [];
+    const [, appUnit, worker] =
+      /^\/etc\/systemd\/system\/(app-worker-([^/]+)\.service|app-election-[^/]+\.service|app-job-[^/]+\.timer)$/.exec(
+        path,
+      ) ?? [];
+    if (worker !== undefined && isSingletonWorker({ files }, worker)) return [];
     const unit =
       appUnit ?? [...MONITORING_UNITS, ACCESS_LOG_SERVICE].find((name) => path === `${SYSTEMD_UNIT_FOLDER}/${name}`);
     return unit === undefined
@@ -155,6 +160,8 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
     );
   }
   if (daemon.runMode === "boot") return findings;
+  // A worker may exit by design, so it isn't stopped while systemd restarts it. checkWorkers reports failing exits.
+  if (daemon.unit.startsWith("app-worker-") && unit.active.endsWith("activating")) return findings;
   if (unit.active !== SYSTEMD_ACTIVE_STATE)
     return [...findings, createFinding({ expected: SYSTEMD_ACTIVE_STATE, found: unit.active })];
 

@@ -69,6 +69,8 @@ export interface MachineFacts {
   nfsMount?: string;
   /** The final status of each page that request-pages.pl requested, or the reason for having none, by URL. */
   pages?: Map<string, string>;
+  /** The state of each background worker, as worker-state.sh prints it. Only for application servers. */
+  workers?: Map<string, string>;
   /** Only for application servers with scheduled jobs. */
   jobs?: {
     /** The last runs on this server. `dueAt` is in Unix seconds, and `result` is an exit code or `interrupted`. */
@@ -160,6 +162,7 @@ export function parseMachineFacts(
         unreachable: lines("job-unreachable"),
       },
     }),
+    ...(sections.has("workers") && { workers: pairs("workers") }),
     ...(sections.has("pages") && { pages: pairs("pages") }),
     ...(sections.has("nfs") && { nfsMount: lines("nfs")[0] }),
   };

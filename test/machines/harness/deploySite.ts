@@ -4,6 +4,7 @@ import { exec, type ExecOptions, type ExecResult } from "../../../clients/exec";
 import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
 import { ROOT } from "../../../clients/lab/paths";
 import { until } from "../../../clients/poll";
+import type { ConfigFile } from "../../../core/base/file";
 import { createPlan, type Plan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppServerFiles } from "../../../core/tiers/app/render/server";
@@ -21,11 +22,13 @@ import { Site } from "./site";
 
 /** A load balancer, a group with deploy keys, and a developer's folder with those keys and the target file. */
 export class DeploySite {
-  private readonly site = Site.open();
+  readonly site = Site.open();
   readonly folder = temporaryFolder();
   readonly client = ExternalClient.create(this.site);
   readonly target: DeployTarget = { version: 1, group: "app", loadBalancers: [], servers: [] };
   readonly apps: Machine[] = [];
+  /** What was last pushed to each of `apps`. */
+  pushed: { id: string; files: ConfigFile[] }[] = [];
   balancer!: Machine;
   /** The keys that the next push authorizes. */
   keyNames = ["ann", "ci"];
@@ -82,8 +85,9 @@ export class DeploySite {
   async pushApps(): Promise<void> {
     // The site has no database, for which a migration would wait.
     const plan = { ...this.plan(this.apps.length), database: undefined } as Plan;
+    this.pushed = plan.appServers.map((node) => ({ id: node.id, files: renderAppServerFiles(plan, node, SAMPLES) }));
     for (const [index, node] of plan.appServers.entries())
-      assertDone(await pushApp(this.apps[index]!, node, bundleFiles(renderAppServerFiles(plan, node, SAMPLES))));
+      assertDone(await pushApp(this.apps[index]!, node, bundleFiles(this.pushed[index]!.files)));
   }
 
   /** Runs a program as the developer, with the key `ci` and no other settings in the environment. */
@@ -106,8 +110,9 @@ export class DeploySite {
     const app = { ...this.group, deployKeys: Object.fromEntries(keys) };
     const plan = createPlan(testNetworkSpec({ appServers: { app } }));
     const nodes = plan.appServers.slice(0, serverCount);
-    const appServers = nodes.map((node) => ({
+    const appServers = nodes.map((node, index) => ({
       ...node,
+      hostname: `app${index + 1}`,
       neighbours: nodes.filter((other) => other !== node).map(({ internal }) => internal),
     }));
     // As in a real cluster, the load balancers list the servers that exist, under the names in the target file.

@@ -64,6 +64,8 @@ function describeServer(name: string, role: string): Series {
     }),
     ...(role === "app-server" && {
       ha_cluster_queued_requests: "0",
+      'ha_cluster_worker_started group="app",name="mail"': "1",
+      'ha_cluster_worker_crashing group="app",name="mail"': "0",
       'ha_cluster_job_running group="app",name="mail"': "0",
       'ha_cluster_job_due_timestamp_seconds group="app",name="mail"': "60+60",
       'ha_cluster_job_ended_timestamp_seconds group="app",name="mail"': "0+60",
@@ -264,6 +266,8 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
   ["BackupStale", 123, { backup_due: "0" }, DATABASE, "The backup of database is more than two hours overdue"],
   ["RecoveryGap", 23, { "recovery_gap.*db1": "1" }, DATABASE, "Point-in-time recovery of database has a gap"],
   ["TestRestoreFailed", 4, { "restore_failed.*db1": "100" }, DATABASE, "The test restore of database failed"],
+  ["WorkerCrashing", 8, { worker_crashing: "1" }, JOB, "The worker mail of app is in a crash loop on 1 of its servers"],
+  ["WorkerNotRunning", 8, { worker_started: "0" }, JOB, "No server of app runs the worker mail"],
   ["JobFailed", 5, { job_failed: "120+60" }, JOB, "The last run of the job mail failed"],
   ["JobMissed", 16, { job_due: "120" }, JOB, "No server of app has started the job mail, which was due 14m 0s ago"],
   [

@@ -21,7 +21,7 @@ cd /
 . "$HERE/deploy-account.sh"
 . "$HERE/deploy-upload.sh"
 
-refuse_request() { fail "A deploy key can only be used with ha-cluster deploy, release, exec and logs."; }
+refuse_request() { fail "A deploy key can only be used with ha-cluster deploy, release, restart, exec and logs."; }
 
 require_number() { case $1 in '' | *[!0-9]*) refuse_request ;; esac }
 

@@ -9,6 +9,7 @@
 #   migrate RELEASE         runs the migration
 #   deploy RELEASE [last]   switches to a new release; "last" if other servers are serving it and none follows
 #   switch RELEASE          switches to an earlier release
+#   restart all             restarts the application and its workers
 #
 # If the connection drops, the client falls silent or `ha-cluster unlock` is run, the current step finishes and the lock
 # is released.
@@ -93,6 +94,7 @@ run_session_step() {
     migrate) "$HERE/switch-release.sh" --migrate "$2" ;;
     deploy) export ROLLOUT_POSITION="$3" && switch_to_release --deploy "$2" ;;
     switch) switch_to_release "$2" ;;
+    restart) "$HERE/switch-release.sh" --restart "$2" ;;
     *) fail "this server does not know the step $1. Use the same version of ha-cluster as the operator." ;;
     esac
 }
@@ -134,7 +136,9 @@ END
     case $step/$status in
     deploy/0) record_operation ok "$deployer" deploy "$name" ;;
     switch/0) record_operation ok "$deployer" release "$name" ;;
+    restart/0) record_operation ok "$deployer" restart ;;
     */0) ;;
+    restart/*) record_operation failed "$deployer" restart ;;
     switch/*) record_operation failed "$deployer" release "$name" ;;
     *) record_operation failed "$deployer" deploy "$name" ;;
     esac

@@ -10,6 +10,8 @@ ROLLBACK_RELEASE_FILE=$STATE/former-release # the release to roll back to; exist
 PREVIOUS_RELEASE_FILE=$STATE/previous-release # the release that ran before the current one
 SERVED_RELEASES_FILE=$STATE/served-releases # every release that this server has switched away from
 UPLOADED_RELEASES_FILE=$STATE/brought-releases # the releases that bring-release.sh unpacked, newest last
+FAILED_RELEASES_DIR=$STATE/failed-releases # an empty file for each release whose last activation failed
+ATTEMPTED_RELEASE_FILE=$INCOMING/attempted-release # the release that this run tries to activate
 # shellcheck disable=SC2034 # for deploy-session.sh and switch-release.sh
 RELEASE_ORIGIN_FILE=.ha-cluster-origin # in a release: its name, and the time, commit and key of its deployment
 KEEP_RELEASES_FILE=/etc/ha-cluster/keep-releases # how many uploaded releases to keep; 5 if the file is absent
@@ -33,6 +35,7 @@ require_incoming_release() {
 
 # prepare_configured_release PATH: runs the steps that precede the activation of the stack file's release.
 prepare_configured_release() {
+    echo "$1" >"$ATTEMPTED_RELEASE_FILE"
     build_release "$1"
     prepare_release_folders "$APP_ROOT/$1"
     run_release_migration "$1"
@@ -104,6 +107,17 @@ release_commit_switch() {
     mv "$ROLLBACK_RELEASE_FILE" "$PREVIOUS_RELEASE_FILE"
 }
 
+# Marks the release that this run tried to activate as failed, or clears the mark.
+release_record_outcome() {
+    local attempted
+    attempted=$(cat "$ATTEMPTED_RELEASE_FILE" 2>/dev/null) || return 0
+    if [ "$attempted" = "$(readlink "$CURRENT_LINK")" ] && ! is_pending_release_linked; then
+        rm -f "$FAILED_RELEASES_DIR/${attempted##*/}"
+    else
+        install -D -m 0644 /dev/null "$FAILED_RELEASES_DIR/${attempted##*/}"
+    fi
+}
+
 # Records the stack file's release as applied, so that /srv/app/current is left alone until that release changes.
 release_record_applied() { [ ! -e $RELEASE_FILE ] || cp $RELEASE_FILE "$APPLIED_RELEASE_FILE"; }
 
@@ -124,7 +138,7 @@ release_prune_old() {
     previous=$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null) || :
     head -n "-$(cat $KEEP_RELEASES_FILE 2>/dev/null || echo 5)" "$UPLOADED_RELEASES_FILE" | while read -r name; do
         case releases/$name in "$running" | "$previous") continue ;; esac
-        rm -rf "$APP_ROOT/releases/${name:?}"
+        rm -rf "$APP_ROOT/releases/${name:?}" "${FAILED_RELEASES_DIR:?}/$name"
         shared_prune_originals "$name"
     done
     while read -r name; do

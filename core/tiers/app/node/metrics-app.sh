@@ -1,6 +1,8 @@
 #!/bin/sh
-# Exports an application server's queue and jobs as metrics. Sourced by write-metrics.sh.
+# Exports an application server's queue, jobs and workers as metrics. Sourced by write-metrics.sh.
 set -eu
+
+. "$HERE/worker-state.sh"
 
 print_queue() {
     print_metric queued_requests "$("$HERE/ask.sh" unix "$(setting "$SETTINGS" PROXY_SOCKET)" 'show stat' 3 2>/dev/null |
@@ -33,7 +35,17 @@ print_jobs() {
     done
 }
 
+print_workers() {
+    local name status labels
+    print_worker_states | while read -r name status; do
+        labels="group=\"$(setting "$SETTINGS" GROUP)\",name=\"$name\""
+        print_metric worker_started "$(case $status in running | crashing) echo 1 ;; esac)" "$labels"
+        print_metric worker_crashing "$([ "$status" != crashing ] || echo 1)" "$labels"
+    done
+}
+
 print_app_health_metrics() {
     print_queue
     print_jobs
+    print_workers
 }

@@ -70,7 +70,7 @@ app_server_packages() {
 app_server_daemons() {
     local path
     echo app
-    for path in $APP_AGENT_UNIT $STATIC_UNIT "$WORKER_UNIT_PREFIX"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
+    for path in $APP_AGENT_UNIT $STATIC_UNIT "$WORKER_UNIT_PREFIX"*.service "$ELECTION_UNIT_PREFIX"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
 app_server_validate_config() {
@@ -85,6 +85,7 @@ app_server_pre_install() {
     stage_initial_release
     [ -e "$ROLLBACK_RELEASE_FILE" ] || app_record_health_baseline
     [ -e "$ROLLBACK_RELEASE_FILE" ] || page_record_baseline "$(read_incoming_release)" "$INCOMING/files$PAGES_FILE"
+    [ -e "$ROLLBACK_RELEASE_FILE" ] || workers_record_baseline "$(read_incoming_release)"
 }
 
 app_refuse_forbidden_restart() {
@@ -103,7 +104,8 @@ app_server_post_push() {
     rm -f "$RESTART_REFUSAL"
     discard_release_build
     release_discard_download
-    [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$HEALTH_BASELINE_FILE" "$PAGE_BASELINE_FILE"
+    release_record_outcome
+    [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$HEALTH_BASELINE_FILE" "$PAGE_BASELINE_FILE" "$WORKER_BASELINE_FILE"
 }
 
 app_server_apply_config() {
@@ -146,7 +148,7 @@ $(recent_logs app-agent)"
     fi
     was_out_of_rotation=$RELEASE_SWITCHED
     if [ -e "$LEAVING_MARK" ] || is_pending_release_linked; then was_out_of_rotation=yes; fi
-    [ -z "$ROLLING_BACK" ] || rm -f "$HEALTH_BASELINE_FILE"
+    [ -z "$ROLLING_BACK" ] || rm -f "$HEALTH_BASELINE_FILE" "$WORKER_BASELINE_FILE"
     is_healthy=yes
     app_wait_until_healthy || is_healthy=
     if [ -n "$is_healthy" ] && [ -z "$ROLLING_BACK" ] && { [ -n "$RELEASE_SWITCHED" ] || is_pending_release_linked; }; then
@@ -198,7 +200,8 @@ app_server_unapplied_files() {
     ! is_managed_file "$RELEASE_SOCKET" || is_unit_running_and_enabled app-release.socket || echo "$RELEASE_SOCKET"
     shared_unapplied_files
     jobs_list_stopped_timers
-    for path in "$APP_AGENT_UNIT" "$TICKLE_UNIT" "$WORKER_UNIT_PREFIX"*.service; do
+    workers_list_unapplied_units
+    for path in "$APP_AGENT_UNIT" "$TICKLE_UNIT"; do
         if [ -e "$path" ] && ! is_unit_running_and_enabled "${path##*/}"; then echo "$path"; fi
     done
 }
@@ -223,12 +226,16 @@ app_server_leave_service() {
     leaving_reject_connections "$port"
     app_wait_until_out_of_rotation
     wait_for "$DRAIN_SECONDS" are_ports_drained "$port" || log "drain timed out; connections still open: $(leaving_count_connections "$port")"
+    workers_stop_elections
     jobs_wait_until_finished
     : >"$STOPPED"
     systemctl stop app
 }
 
-app_server_resume_service() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
+app_server_resume_service() {
+    [ ! -e "$STOPPED" ] || systemctl start app || :
+    workers_start_elections || :
+}
 
 # Prints the files with the database password and custom variables that the service reads at startup. A secret file may
 # be pushed before the service is configured to read it.

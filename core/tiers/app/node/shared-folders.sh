@@ -60,7 +60,7 @@ shared_link_running_release() {
     [ -n "$(list_shared_link_changes "$CURRENT_LINK")" ] || return 0
     if file_changed $SHARED_FOLDERS_FILE; then
         app_drain
-        systemctl stop app 'app-worker-*'
+        systemctl stop app 'app-worker-*' 'app-election-*'
     fi
     shared_link_release "$CURRENT_LINK"
 }

@@ -1,15 +1,18 @@
 #!/bin/sh
 # switch-release.sh RELEASE  Drains the application and restarts it with /srv/app/releases/RELEASE. If that release does
-#                            not load or fails its health check, rolls back and exits with status 1.
+#                            not load, fails its health check or breaks a worker, rolls back and exits with status 1.
 # switch-release.sh --list   Prints "runs PATH" (current release), "previous PATH", "file PATH" (the stack file's
 #                            release), and "has NAME" for each installed release, newest first. Releases from
-#                            `ha-cluster deploy` also have "origin NAME TIME COMMIT DEPLOYER".
+#                            `ha-cluster deploy` also have "origin NAME TIME COMMIT DEPLOYER", and those that
+#                            failed on this server "failed NAME".
+# switch-release.sh --restart all
+#                            Drains and restarts the application and its workers.
 #
 # A deployment without Pulumi has three steps, each of which can be repeated:
 #   --stage RELEASE    Builds the release, on every server.
 #   --migrate RELEASE  Runs the migration, on one server.
-#   --deploy RELEASE   Switches like a push, on one server at a time: a failing worker also causes a rollback, and old
-#                      releases are deleted. Does nothing if the release is already serving.
+#   --deploy RELEASE   Switches like a push, on one server at a time, and deletes old releases. Does nothing if the
+#                      release is already serving.
 set -eu
 umask 022
 trap '' HUP PIPE
@@ -19,8 +22,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=role-app-server.sh # sourced through roles.sh
 . "$HERE/roles.sh"
 
-# start_linked_release IS_ROLLBACK: restarts the application. An unhealthy release gets no traffic, except in a
-# rollback (non-empty argument), where there is no other release to fall back to.
+# start_linked_release HAS_SERVED: restarts the application and its workers. An unhealthy release gets no traffic, except
+# in a rollback or a restart (non-empty argument), where there is no other release to fall back to.
 # shellcheck disable=SC2317 # run_push_step calls it
 start_linked_release() {
     local is_healthy
@@ -40,27 +43,22 @@ $(app_failure_logs)"
     # The next server may only be drained after load balancers send requests here again. After the last server of a
     # rollout, it is enough that this background wait keeps the server locked.
     if [ -z "$1" ]; then (exec >/dev/null 2>&1 && app_wait_until_in_rotation) & fi
-    if [ "$ACTION" = --deploy ]; then RELEASE_SWITCHED=yes update_background_workers; fi
+    RELEASE_SWITCHED=yes update_background_workers
     [ "${ROLLOUT_POSITION-}" = last ] || wait
 }
 
-# A failing background worker is reported but does not undo the release switch: the stack file may define workers for a
-# newer release.
-restart_all_workers() {
-    local path
-    for path in "$WORKER_UNIT_PREFIX"*.service; do
-        [ -e "$path" ] || continue
-        run_push_step worker_restart "${path##*/}"
-        if [ -n "$STEP_FAILED" ]; then
-            log_push_error "a worker fails with $(readlink "$CURRENT_LINK"):"
-            print_step_error
-        fi
-    done
+# shellcheck disable=SC2317 # run_push_step calls it
+restart_running_release() {
+    [ ! -s "$ROLLBACK_RELEASE_FILE" ] || fail "a deployment to this server was interrupted. Repeat it first."
+    workers_record_baseline "$(readlink "$CURRENT_LINK")"
+    start_linked_release AGAIN
+    app_wait_until_in_rotation
 }
 
 roll_back_release_switch() {
     SWITCH_IN_PROGRESS=
     link_release "$previous_release"
+    rm -f "$WORKER_BASELINE_FILE"
     run_push_step start_linked_release BACK
     rm -f "$ROLLBACK_RELEASE_FILE"
 }
@@ -71,6 +69,7 @@ record_switch_baselines() {
     # A rollback may return to a release that had no health endpoint yet.
     [ "$1" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ] || app_record_health_baseline
     page_record_baseline "$1" $PAGES_FILE
+    workers_record_baseline "$1"
 }
 
 # Rolls back an unfinished release switch and removes temporary files. Runs on every exit except SIGKILL.
@@ -89,6 +88,7 @@ list_releases() {
     echo "runs $(readlink "$CURRENT_LINK")"
     [ ! -e "$PREVIOUS_RELEASE_FILE" ] || echo "previous $(cat "$PREVIOUS_RELEASE_FILE")"
     [ ! -e $RELEASE_FILE ] || echo "file $(cat $RELEASE_FILE)"
+    find "$FAILED_RELEASES_DIR" -type f -printf 'failed %f\n' 2>/dev/null || :
     # Sort by creation time where the file system has it, because copying assets changes an old release's folder.
     find $APP_ROOT/releases -mindepth 1 -maxdepth 1 -type d -exec stat -c '%.9W %.9Z %n' {} + | sort -k 1,1rn -k 2,2rn | sed 's|.*/|has |'
     # shellcheck disable=SC2086 # one word per argument
@@ -96,7 +96,7 @@ list_releases() {
 }
 
 ACTION=
-case ${1-} in --stage | --migrate | --deploy) ACTION=$1 && shift ;; esac
+case ${1-} in --stage | --migrate | --deploy | --restart) ACTION=$1 && shift ;; esac
 [ $# -eq 1 ] || {
     echo 'usage: switch-release.sh RELEASE, the name of a folder in /srv/app/releases; or --list' >&2
     exit 2
@@ -106,6 +106,7 @@ if [ "$1" = --list ]; then
     exit 0
 fi
 release=releases/$1 SWITCH_IN_PROGRESS=
+[ "$ACTION" != --restart ] || release=$(realpath --relative-to=$APP_ROOT "$CURRENT_LINK")
 [ -d "$APP_ROOT/$release" ] || fail "there is no folder $APP_ROOT/$release. To see the installed releases, run: $0 --list"
 [ "$ACTION" = --stage ] || ! has_unfinished_release_build "$APP_ROOT/$release" || fail "the build of $release did not finish. Fix the build, and deploy it again."
 mkdir -p "${REASON%/*}"
@@ -120,13 +121,20 @@ mkdir -p "$INCOMING/files"
 : >"$INCOMING/paths"
 register_secrets /etc/ha-cluster/secrets
 
+if [ "$ACTION" = --restart ]; then
+    run_push_step restart_running_release
+    [ -n "$STEP_FAILED" ] || exit 0
+    print_step_error
+    exit 1
+fi
+echo "$release" >"$ATTEMPTED_RELEASE_FILE"
 if [ "$ACTION" = --stage ]; then
     release_record_upload "$1"
     [ "$release" = "$(readlink "$CURRENT_LINK")" ] || build_release "$release"
 fi
 prepare_release_folders "$APP_ROOT/$release"
 [ "$ACTION" != --migrate ] || run_release_migration "$release"
-case $ACTION in --stage | --migrate) exit 0 ;; esac
+case $ACTION in --stage | --migrate) rm "$ATTEMPTED_RELEASE_FILE" && exit 0 ;; esac
 
 if [ -s "$ROLLBACK_RELEASE_FILE" ]; then
     # An interrupted switch left an unchecked release linked, so the baselines from before it still apply.
@@ -139,15 +147,15 @@ else
     fi
     record_switch_baselines "$release"
 fi
-# Choosing a release that was deployed before is a rollback, which the page check never blocks.
-if [ -z "$ACTION" ] && release_was_uploaded "$release"; then rm -f "$PAGE_BASELINE_FILE"; fi
+# Choosing a release that was deployed before is a rollback, which neither a page nor a worker blocks.
+if [ -z "$ACTION" ] && release_was_uploaded "$release"; then rm -f "$PAGE_BASELINE_FILE" "$WORKER_BASELINE_FILE"; fi
 SWITCH_IN_PROGRESS=yes
 release_begin_switch "$release"
 run_push_step start_linked_release ""
 if [ -z "$STEP_FAILED" ]; then
     SWITCH_IN_PROGRESS=
     release_commit_switch
-    if [ "$ACTION" = --deploy ]; then release_prune_old; else restart_all_workers; fi
+    [ "$ACTION" != --deploy ] || release_prune_old
     log "switched from $previous_release to $release"
     exit 0
 fi

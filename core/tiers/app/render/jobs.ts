@@ -7,14 +7,16 @@ import type { Plan } from "../../../plan/plan";
 import type { AppServer } from "../../../plan/servers";
 import { HAPROXY_AGENT_PORT } from "../agent";
 import { APP_RESOURCE_LIMITS } from "./environment";
+import { renderWorkerElectionUnits } from "./workers";
 
-/** Renders a timer and a service for each scheduled job, and the settings that run-job.sh reads. */
-export function renderJobFiles(plan: Plan, { jobs = {} }: AppServer): ConfigFile[] {
-  const units = Object.entries(jobs).flatMap(([name, { schedule, command }]) => [
+/** Renders the units of the scheduled jobs and of the workers' elections, and the settings that they share. */
+export function renderJobFiles(plan: Plan, node: AppServer): ConfigFile[] {
+  const units = Object.entries(node.jobs ?? {}).flatMap(([name, { schedule, command }]) => [
     file(`/etc/systemd/system/app-job-${name}.timer`, renderJobTimer(name, schedule)),
     file(`/etc/systemd/system/app-job-${name}.service`, renderJobService(name, command)),
   ]);
-  return units.length === 0 ? [] : [...units, file("/etc/ha-cluster/job-settings", renderJobSettings(plan))];
+  units.push(...renderWorkerElectionUnits(node));
+  return units.length === 0 ? [] : [...units, file("/etc/ha-cluster/job-settings", renderJobSettings(plan, node))];
 }
 
 function renderJobTimer(name: string, schedule: string): string {
@@ -45,10 +47,14 @@ SyslogLevel=notice
 `;
 }
 
-/** Each `PROPERTY` line is a systemd directive for the transient unit that runs a job's command. */
-function renderJobSettings({ loadBalancers }: Plan): string {
+/**
+ * Each `PROPERTY` line is a systemd directive for the transient unit that runs a job's command. Each `NAME_` line gives
+ * the name under which the load balancers know a server.
+ */
+function renderJobSettings({ loadBalancers, appServers }: Plan, { group, singletonWorkers }: AppServer): string {
+  const members = singletonWorkers ? appServers.filter((server) => server.group === group) : [];
   const balancers = loadBalancers.map(({ internal }) => `${internal}:${METRICS_PORT}`).sort();
   return `AGENT_PORT=${HAPROXY_AGENT_PORT}
 BALANCERS=${balancers.join(" ")}
-${(renderSystemdSandbox() + APP_RESOURCE_LIMITS).replaceAll(/^.+/gm, "PROPERTY=$&")}`;
+${members.map(({ internal, hostname }) => `NAME_${internal}=${hostname}\n`).join("")}${(renderSystemdSandbox() + APP_RESOURCE_LIMITS).replaceAll(/^.+/gm, "PROPERTY=$&")}`;
 }

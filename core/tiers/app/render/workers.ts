@@ -1,27 +1,33 @@
 import type { AppServer } from "../../../plan/servers";
-import { type ConfigFile, file } from "../../../base/file";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
 import { APP_EXEC_SCRIPT, CURRENT_RELEASE_SYMLINK } from "../runtime";
 import { quoteSystemdArgument } from "../../../base/shell";
 import { hasBuildStep } from "../options";
 import { getAppRuntime } from "../runtimes";
 
+const INSTALL_SECTION = `
+[Install]
+WantedBy=multi-user.target
+`;
+
 /**
  * Renders the systemd units of the application's background workers, such as queue consumers. They run in the release's
- * folder, and workers.sh starts them.
+ * folder. workers.sh starts them, or elect-worker.sh if they are singletons.
  */
 export function renderWorkerUnits(node: AppServer): ConfigFile[] {
   const { environmentDirective = "" } = getAppRuntime(node);
   const wrapper = hasBuildStep(node) ? `${APP_EXEC_SCRIPT} ` : "";
-  return node.workers.map(([name, command]) =>
-    file(
+  return node.workers.map(([name, command]) => {
+    const isSingleton = node.singletonWorkers?.includes(name);
+    return file(
       `/etc/systemd/system/app-worker-${name}.service`,
       `[Unit]
 Description=Worker ${name} of the application
 After=network-online.target
 Wants=network-online.target
 StartLimitIntervalSec=0
-
+${isSingleton ? renderElectionDependencies(name) : ""}
 [Service]
 User=www-data
 Group=www-data
@@ -31,10 +37,38 @@ EnvironmentFile=/etc/ha-cluster/secrets/app.env
 ${environmentDirective}ExecStart=${wrapper}/bin/sh -c ${quoteSystemdArgument(command)}
 Restart=always
 RestartSec=2
-${renderSystemdSandbox()}
-[Install]
-WantedBy=multi-user.target
-`,
+${renderSystemdSandbox()}${isSingleton ? "" : INSTALL_SECTION}`,
+    );
+  });
+}
+
+function renderElectionDependencies(name: string): string {
+  return `BindsTo=app-election-${name}.service
+After=app-election-${name}.service
+ConditionPathExists=/run/app-jobs/worker_${name}/running
+`;
+}
+
+/** Renders the units that elect the server of each singleton worker. */
+export function renderWorkerElectionUnits({ singletonWorkers = [] }: AppServer): ConfigFile[] {
+  return singletonWorkers.map((name) =>
+    file(
+      `/etc/systemd/system/app-election-${name}.service`,
+      `[Unit]
+Description=Election of worker ${name}
+# At shutdown, the agent must report the worker until it has stopped.
+After=network-online.target app-agent.service
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart=${SERVER_SCRIPTS_DIR}/elect-worker.sh ${name}
+# If the script dies, keep its markers until the worker has stopped.
+ExecStopPost=systemctl stop app-worker-${name}.service
+TimeoutStopSec=200
+RuntimeDirectory=app-jobs/worker_${name}
+Restart=always
+RestartSec=2
+${INSTALL_SECTION}`,
     ),
   );
 }
