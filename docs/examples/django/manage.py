@@ -1,0 +1,5 @@
+from django.core.management import execute_from_command_line
+
+import mysite  # noqa: F401 (it selects the settings)
+
+execute_from_command_line()
