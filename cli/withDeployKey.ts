@@ -41,12 +41,8 @@ export async function withDeployKey<T>(
     throw new UsageError(
       `unknown server "${server!}". Choose one of: ${target.servers.map(({ name }) => name).join(", ")}`,
     );
-  const connection = await connectToGroup({ ...target, servers }, readPrivateKey(key));
-  try {
-    return await action(server === undefined ? connection : { ...connection, unlistedAddresses: [] });
-  } finally {
-    await connection.close();
-  }
+  await using connection = await connectToGroup({ ...target, servers }, readPrivateKey(key));
+  return await action(server === undefined ? connection : { ...connection, unlistedAddresses: [] });
 }
 
 function readPrivateKey(file: string | undefined): string | undefined {

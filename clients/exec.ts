@@ -64,10 +64,11 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
 
 /** Like {@link exec}, but returns stdout. On a non-zero exit code, throws an error with the last lines of output. */
 export async function execOrThrow(file: string, args: readonly string[], options: ExecOptions = {}): Promise<string> {
-  const { code, stdout, stderr } = await exec(file, args, options);
-  if (code !== 0) {
-    const lastOutput = `${stdout}\n${stderr}`.trim().split("\n").slice(-40).join("\n");
-    throw new Error(`${file} ${args.join(" ")} exited with code ${code}:\n${lastOutput}`);
-  }
-  return stdout;
+  return requireSuccess(`${file} ${args.join(" ")}`, await exec(file, args, options));
+}
+
+export function requireSuccess(command: string, { code, stdout, stderr }: ExecResult): string {
+  if (code === 0) return stdout;
+  const lastOutput = `${stdout}\n${stderr}`.trim().split("\n").slice(-40).join("\n");
+  throw new Error(`${command} exited with code ${code}:\n${lastOutput}`);
 }

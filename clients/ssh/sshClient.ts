@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Duplex } from "node:stream";
 import { quoteForShell } from "../../core/base/shell";
-import { exec, type ExecOptions, type ExecResult } from "../exec";
+import { exec, type ExecOptions, type ExecResult, requireSuccess } from "../exec";
 import { interruptSignal } from "../interruption";
 import { createPrivateFolder, ensureSocketFolder } from "../privateFolder";
 import type { SshAccess } from "../pulumi/sshAccess";
@@ -131,7 +131,7 @@ export class SshClient {
 
   /** Like {@link run}, but returns stdout, and throws on a non-zero exit code. */
   async runOrThrow(name: string, script: string, options?: SshScriptOptions): Promise<string> {
-    return requireSuccess(name, await this.run(name, script, options));
+    return requireSuccess(`A command on ${name}`, await this.run(name, script, options));
   }
 
   /** Connects to a server through any jump host. Returns the error message if there is no way to reach it. */
@@ -235,13 +235,6 @@ export class SshClient {
       .sort((a, b) => Number(this.failedDestinations.has(a)) - Number(this.failedDestinations.has(b)))
       .map((host) => route.with(index, host));
   }
-}
-
-/** Returns a command's stdout. If it failed, throws an error with its last lines of output. */
-export function requireSuccess(server: string, { code, stdout, stderr }: ExecResult): string {
-  if (code === 0) return stdout;
-  const lastOutput = `${stdout}\n${stderr}`.trim().split("\n").slice(-40).join("\n");
-  throw new Error(`A command on ${server} exited with code ${code}:\n${lastOutput}`);
 }
 
 export function summarizeSshErrors(stderr: string): string {

@@ -1,15 +1,9 @@
 import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader";
-import {
-  summarizeSshErrors,
-  SshClient,
-  FIRST_COMMAND,
-  SSH_FAILURE_EXIT_CODE,
-  requireSuccess,
-} from "../../clients/ssh/sshClient";
+import { summarizeSshErrors, SshClient, FIRST_COMMAND, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient";
+import { requireSuccess, type ExecResult } from "../../clients/exec";
 import { DEPLOY_USER, type DeploySettings } from "../../core/tiers/app/deployKeys";
 import { type DeployTarget, EXPORT_HINT } from "./deployTarget";
 import { buildSshAccess } from "../../clients/pulumi/sshAccess";
-import type { ExecResult } from "../../clients/exec";
 
 export interface ConnectedServer {
   name: string;
@@ -17,7 +11,7 @@ export interface ConnectedServer {
 }
 
 /** Open SSH connections to the servers of a group, made with a deploy key. */
-export interface GroupConnection {
+export interface GroupConnection extends AsyncDisposable {
   settings: DeploySettings;
   /** The reachable servers, sorted by name. There is at least one. */
   servers: ConnectedServer[];
@@ -26,7 +20,6 @@ export interface GroupConnection {
   /** The addresses of the servers that were added after the target file was exported. */
   unlistedAddresses: string[];
   rotation: RotationReader;
-  close: () => Promise<unknown>;
 }
 
 /** @param privateKey the text of the deploy key. Without it, ssh uses its agent and its default keys. */
@@ -65,11 +58,11 @@ export async function connectToGroup(target: DeployTarget, privateKey: string | 
       target.loadBalancers.map(
         ({ name }) =>
           async () =>
-            requireSuccess(name, await askBalancer(name)),
+            requireSuccess(`The query of ${name}`, await askBalancer(name)),
       ),
       (text) => console.error(`warning: ${text}`),
     ),
-    close: () => ssh.close(),
+    [Symbol.asyncDispose]: () => ssh.close(),
   };
 }
 
