@@ -7,6 +7,8 @@ import { failUnfinishedRun } from "./program/failUnfinishedRun";
 // On import, because a program can also stall before it declares its cluster.
 failUnfinishedRun();
 
+export { HaCluster, type HaClusterOptions } from "./program/haCluster";
+export type { HaClusterArgs } from "./program/haClusterArgs";
 export type { ClusterOutputs };
 
 /** The `ha-cluster:*` keys of a stack file, without the `ha-cluster:` prefix. docs/configuration.md describes them. */
@@ -26,8 +28,8 @@ export interface CreateClusterArgs {
   /**
    * The cluster's configuration. By default it is read from the `ha-cluster:*` keys of the stack file.
    *
-   * Pass secrets as strings, from `pulumi.Config.require` for example. They are encrypted in the Pulumi state. The commands
-   * `plan`, `preflight` and `drill` read the stack file, so they do not work with a configuration that is given here.
+   * Pass secrets as strings, from `pulumi.Config.require` for example. They are encrypted in the Pulumi state. To pass
+   * Outputs, use `HaCluster` instead.
    */
   config?: ClusterConfig | RoutedClusterConfig;
 }

@@ -71,6 +71,18 @@ export default tseslint.config(
     rules: { "layout/layers": "error" },
   },
   {
+    files: ["program/**/*.ts"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        {
+          selector: "CallExpression[callee.object.object.name='openstack'][arguments.length<2]",
+          message: "Pass lookupOptions, so that an explicit provider is used.",
+        },
+      ],
+    },
+  },
+  {
     // node:test returns promises that the runner itself awaits.
     files: ["test/**/*.ts"],
     rules: { "@typescript-eslint/no-floating-promises": "off" },

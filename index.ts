@@ -3,5 +3,5 @@ import { requireSuccess } from "./program/failUnfinishedRun";
 import { runCluster } from "./program/runCluster";
 
 /** @param config set by api.ts, to use instead of the stack file; Pulumi passes no argument */
-export = (config?: Record<string, unknown>): Promise<ClusterOutputs> =>
-  requireSuccess("the cluster has not been declared", runCluster(config));
+export = async (config?: Record<string, unknown>): Promise<ClusterOutputs> =>
+  (await requireSuccess("the cluster has not been declared", runCluster({ config }))).outputs;

@@ -1,4 +1,9 @@
 import { buildStackFileSchema } from "../core/config/jsonSchema";
+import { renderArgsDeclaration } from "../core/config/renderArgsDeclaration";
 
-// Prints the JSON Schema of the stack file. The package build saves it as stack.schema.json.
-console.log(JSON.stringify(buildStackFileSchema(), undefined, 2));
+// Prints the stack file's schema for the package build: as JSON Schema, or with `--typescript` as `HaClusterArgs`.
+console.log(
+  process.argv.includes("--typescript")
+    ? renderArgsDeclaration()
+    : JSON.stringify(buildStackFileSchema(), undefined, 2),
+);

@@ -54,6 +54,8 @@ export interface ClusterArgs {
   inPart?: boolean;
   /** Whether `pulumi destroy` may delete the cluster. */
   mayDestroy: boolean;
+  /** Blocks `pulumi destroy` regardless of `mayDestroy`, on existing hosts too. */
+  isProtected?: boolean;
 }
 
 /** A whole cluster. Rolls out the load balancers one at a time, then databases, stores and application servers. */
@@ -62,6 +64,8 @@ export class Cluster extends pulumi.ComponentResource {
   readonly clientKey: pulumi.Output<string>;
   /** Public host keys in known_hosts(5) format, one line per server. */
   readonly knownHosts: pulumi.Output<string[]>;
+  /** Is registered once all servers are configured. */
+  readonly done: pulumi.Resource;
 
   constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const { plan, nodeFiles, releases = {} } = args;
@@ -135,8 +139,8 @@ export class Cluster extends pulumi.ComponentResource {
       );
       everything.push(...keyRemovals);
     }
-    const protect = plan.source === "openstack" && !args.mayDestroy;
-    new Protection(
+    const protect = args.isProtected === true || (plan.source === "openstack" && !args.mayDestroy);
+    this.done = new Protection(
       `${name}-protection`,
       { protect, everything, rollout: args.begun.number - (args.inPart === true ? 1 : 0) },
       parent,

@@ -20,6 +20,7 @@ import type { FrontNetwork } from "../components/openstack/frontNetwork";
 import { describePlan, type ClusterSummary } from "../core/plan/describe";
 import { listServers } from "../core/plan/plan";
 import { DerivedSecrets } from "../core/secrets/derive";
+import { CLUSTER_TYPE } from "../core/state/resources";
 import { describeReleaseChanges } from "../core/tiers/app/release";
 import { checkFlavorsExist } from "./checks/flavors";
 import { guardReplacements } from "./cloud/guardReplacements";
@@ -49,13 +50,30 @@ export interface ClusterOutputs {
   quorumRisk?: ClusterSummary["quorumRisk"];
 }
 
+export interface DeclaredCluster {
+  outputs: ClusterOutputs;
+  /** Is registered once all servers are configured. */
+  done: pulumi.Resource;
+}
+
+/** The options of a top-level component. The alias keeps its resources when the program gives it another parent. */
+export function placeComponent(
+  type: string,
+  { deployed }: LoadedStack,
+  { parent }: RunOptions,
+): pulumi.ComponentResourceOptions {
+  const urn = deployed.componentUrns[type];
+  // Inherited protection would block every push, because a push replaces its Command.
+  return { ...(parent && { parent, protect: false }), ...(urn !== undefined && { aliases: [urn] }) };
+}
+
 /** Prints a summary of the change and declares the cluster's Pulumi resources. */
 export function declareCluster(
   stack: LoadedStack,
   diff: ChangeReadyToDeploy,
   options: RunOptions,
   front?: FrontNetwork,
-): ClusterOutputs {
+): DeclaredCluster {
   const { spec, plan, secrets, deployed, nodeFiles, releases } = stack;
   const { change, history, runNote } = diff;
   const bundles = renderConfigTextByServer(plan, nodeFiles.samples);
@@ -89,10 +107,11 @@ export function declareCluster(
     restartGuard: stack.restartGuard,
     inPart: options.isTargetedRun,
     mayDestroy: spec.mayDestroy,
+    isProtected: options.isProtected,
   };
-  const cluster = new Cluster("cluster", args, { transformations });
+  const cluster = new Cluster("cluster", args, { ...placeComponent(CLUSTER_TYPE, stack, options), transformations });
   const { vips, urls, servers, listeners, ssh, quorumRisk } = describePlan(plan);
-  return {
+  const outputs = {
     vips,
     urls,
     servers,
@@ -102,6 +121,7 @@ export function declareCluster(
     sshKnownHosts: cluster.knownHosts,
     ...(quorumRisk !== undefined && { quorumRisk }),
   };
+  return { outputs, done: cluster.done };
 }
 
 function printChangeSummary(

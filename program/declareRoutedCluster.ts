@@ -3,7 +3,8 @@ import { FrontNetwork } from "../components/openstack/frontNetwork";
 import { PLACEHOLDER_IPV6_PREFIX } from "../core/config/expandRoutedNetwork";
 import { computeClusterChange } from "../core/diff/change";
 import { describePlan } from "../core/plan/describe";
-import { type ClusterOutputs, declareCluster } from "./declareCluster";
+import { FRONT_NETWORK_TYPE } from "../core/state/resources";
+import { type DeclaredCluster, declareCluster, placeComponent } from "./declareCluster";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import type { ChangeReadyToDeploy } from "./prepareCloud";
@@ -16,8 +17,9 @@ export async function declareRoutedCluster(
   stack: LoadedStack,
   diff: ChangeReadyToDeploy,
   options: RunOptions,
-): Promise<ClusterOutputs> {
-  const front = new FrontNetwork("front", stack.plan, diff.change.enablesPortSecurity);
+): Promise<DeclaredCluster> {
+  const opts = placeComponent(FRONT_NETWORK_TYPE, stack, options);
+  const front = new FrontNetwork("front", stack.plan, diff.change.enablesPortSecurity, opts);
   if (options.isReadOnly || options.isTargetedRun) {
     if (stack.plan.external.ipv6?.prefix === PLACEHOLDER_IPV6_PREFIX)
       void pulumi.log.info(`${PLACEHOLDER_IPV6_PREFIX} is a placeholder for the /64 that \`pulumi up\` will allocate.`);
@@ -28,10 +30,10 @@ export async function declareRoutedCluster(
     throw new pulumi.RunError("external.ipv6: the subnet was not created. Run `pulumi up` without --target.");
   const plan = stack.replan({ ipv6Prefix });
   const change = computeClusterChange(plan, stack.deployed, diff.intent, diff.cloud);
-  const outputs = declareCluster({ ...stack, plan }, { ...diff, change }, options, front);
+  const { outputs, done } = declareCluster({ ...stack, plan }, { ...diff, change }, options, front);
   const floatingIps = await waitForOutput(pulumi.output(front.floatingIps));
   const { vips, urls, ssh } = describePlan(stack.replan({ ipv6Prefix, floatingIps }));
-  return { ...outputs, vips, urls, ssh };
+  return { outputs: { ...outputs, vips, urls, ssh }, done };
 }
 
 /** Must not be called in a preview, where an unknown output never resolves. */

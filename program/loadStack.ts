@@ -82,7 +82,12 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   };
 
   const otherStacks = planTenants(usesStackFile ? readOtherStackFiles(folder, name) : []);
-  const thisStack = { file: getStackFilePath(name, project), cloud: options.cloudName, spec, plan };
+  const thisStack = {
+    file: getStackFilePath(name, project),
+    cloud: options.provider["cloud"] as string | undefined,
+    spec,
+    plan,
+  };
   const conflicts = checkTenantConflicts(thisStack, otherStacks.tenants, addressesInUse(deployed));
   const stored = usesStackFile ? readStackFile(join(folder, thisStack.file), project).raw : {};
   const exposures = [...checkSshExposure(config, plan), ...findUnencryptedSecrets(stored, config)];
@@ -109,7 +114,7 @@ function readServerScripts(): NodeFiles {
   }
 }
 
-async function readDeployedState(stack: string): Promise<Deployed> {
+export async function readDeployedState(stack: string): Promise<Deployed> {
   const deployed = await readState(`${pulumi.getOrganization()}/${pulumi.getProject()}/${stack}`).catch(
     (error: unknown) => {
       const cause = (error instanceof Error ? error.message : String(error)).replace(/\.$/, "");

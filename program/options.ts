@@ -3,8 +3,15 @@ import { RUN_ENV_VARIABLE_ALIASES, RUN_ENV_VARIABLES } from "../core/base/switch
 import { readReplaceTargets } from "../clients/pulumi/readReplaceTargets";
 import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
 
+/** Where the cluster's resources go in a user's program. */
+export interface ClusterPlacement {
+  parent?: pulumi.Resource;
+  /** Whether the cluster has the resource option `protect`. */
+  isProtected?: boolean;
+}
+
 /** The options of one Pulumi run, mostly from the environment variables that core/base/switches.ts describes. */
-export interface RunOptions {
+export interface RunOptions extends ClusterPlacement {
   isPreview: boolean;
   isRecoveryRun: boolean;
   /** True for `pulumi preview` and `ha-cluster recover`: this program changes nothing and connects to no server. */
@@ -22,8 +29,9 @@ export interface RunOptions {
   deployedDatabaseTls: string | undefined;
   /** The socket of the SSH agent that the command plugin connects to before each login. */
   sshAgentSocket: string | undefined;
-  /** The value of `openstack:cloud`: an entry of clouds.yaml. */
-  cloudName: string | undefined;
+  argsFile: string | undefined;
+  /** The configuration of the cluster's OpenStack provider, in which `cloud` names an entry of clouds.yaml. */
+  provider: Record<string, unknown>;
   /** Logs in to the cloud that the OpenStack provider uses, for requests that the provider has no function for. */
   openCloudSession: () => Promise<CloudSession>;
 }
@@ -31,15 +39,13 @@ export interface RunOptions {
 const FALSE_ENV_VALUES = ["0", "false", "no", "off"];
 
 /** Reads the options of this Pulumi run from environment variables. An empty variable counts as unset. */
-export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
+export function readRunOptions(env: NodeJS.ProcessEnv, provider = readDefaultProviderConfig()): RunOptions {
   type Switch = keyof typeof RUN_ENV_VARIABLES;
   const text = (key: Switch): string | undefined =>
     [RUN_ENV_VARIABLES[key], RUN_ENV_VARIABLE_ALIASES[key]].map((name) => name && env[name]?.trim()).find(Boolean);
   const list = (key: Switch): string[] => text(key)?.split(/\s*,\s*/) ?? [];
   const isOn = (key: Switch): boolean => !FALSE_ENV_VALUES.includes(text(key)?.toLowerCase() ?? "off");
 
-  const provider = new pulumi.Config("openstack");
-  const cloudName = provider.get("cloud");
   const isPreview = pulumi.runtime.isDryRun();
   const isRecoveryRun = isOn("recoveryRun");
   return {
@@ -57,8 +63,13 @@ export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
     overwriteRun: text("overwriteRun"),
     deployedDatabaseTls: text("deployedDatabaseTls"),
     sshAgentSocket: isOn("ownCommandPlugin") ? undefined : env["SSH_AUTH_SOCK"] || undefined,
-    cloudName,
-    openCloudSession: () =>
-      CloudSession.open(resolveCloudAccess({ cloud: cloudName, region: provider.get("region") }, env)),
+    argsFile: text("argsFile"),
+    provider,
+    openCloudSession: () => CloudSession.open(resolveCloudAccess(provider, env)),
   };
+}
+
+function readDefaultProviderConfig(): Record<string, unknown> {
+  const entries = Object.entries(pulumi.runtime.allConfig()).filter(([key]) => key.startsWith("openstack:"));
+  return Object.fromEntries(entries.map(([key, value]) => [key.slice("openstack:".length), value]));
 }

@@ -1,22 +1,42 @@
+import { writeFileSync } from "node:fs";
+import * as pulumi from "@pulumi/pulumi";
+import type { ProgramArgs } from "../clients/pulumi/readProgramArgs";
 import { checkChange } from "./checkChange";
-import { type ClusterOutputs, declareCluster } from "./declareCluster";
+import { lookupOptions } from "./cloud/lookupOptions";
+import { type DeclaredCluster, declareCluster } from "./declareCluster";
 import { declareRoutedCluster } from "./declareRoutedCluster";
 import { loadStack } from "./loadStack";
 import { lockCluster } from "./lockCluster";
-import { readRunOptions } from "./options";
+import { type ClusterPlacement, readRunOptions } from "./options";
 import { prepareCloud } from "./prepareCloud";
 import { protectAppGroups } from "./protectAppGroups";
 
-/**
- * Validates the configuration and compares it with the deployed state before declaring any resource.
- *
- * @param config to use instead of the stack file
- */
-export async function runCluster(config?: Record<string, unknown>): Promise<ClusterOutputs> {
-  const given = readRunOptions(process.env);
+const stacksWithCluster = new WeakSet<pulumi.Resource>();
+
+/** Validates the configuration and compares it with the deployed state before declaring any resource. */
+export async function runCluster({
+  config,
+  provider,
+  ...placement
+}: Partial<ProgramArgs> & ClusterPlacement): Promise<DeclaredCluster> {
+  refuseSecondCluster();
+  const given = { ...readRunOptions(process.env, provider), ...placement };
+  if (given.argsFile !== undefined) {
+    writeFileSync(given.argsFile, JSON.stringify({ config, provider: given.provider }), { mode: 0o600 });
+    throw new pulumi.RunError("Stopped after reporting the cluster's arguments.");
+  }
+  lookupOptions.parent = placement.parent;
   const [stack, options] = await protectAppGroups(await loadStack(given, config), given);
   const diff = await lockCluster(stack, options, checkChange(stack, options));
   const prepared = await prepareCloud(stack, diff, options);
   if (stack.plan.external.routed) return declareRoutedCluster(stack, prepared, options);
   return declareCluster(stack, prepared, options);
+}
+
+function refuseSecondCluster(): void {
+  const stack = pulumi.runtime.getStackResource();
+  if (!stack) return;
+  if (stacksWithCluster.has(stack))
+    throw new pulumi.RunError("A stack can have only one cluster. Declare the second one in another stack.");
+  stacksWithCluster.add(stack);
 }

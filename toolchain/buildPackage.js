@@ -33,8 +33,9 @@ function copyAssets() {
 }
 
 function writeStackFileSchema() {
-  const schema = execFileSync(process.execPath, [join(DIST, "cli", "printSchema.js")]);
-  writeFileSync(join(DIST, "stack.schema.json"), schema);
+  const print = (...args) => execFileSync(process.execPath, [join(DIST, "cli", "printSchema.js"), ...args]);
+  writeFileSync(join(DIST, "stack.schema.json"), print());
+  writeFileSync(join(DIST, "program", "haClusterArgs.d.ts"), print("--typescript"));
 }
 
 if (!isInstallInCheckout()) {

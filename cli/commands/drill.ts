@@ -24,6 +24,7 @@ import { resolveCloudAccess } from "../../clients/openstack/session";
 import { findDataServiceUnderTest, mayLoseWrites } from "../../operations/drill/writes";
 import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
 import { readDeployedCluster } from "../../clients/pulumi/deployed";
+import { readProgramArgs } from "../../clients/pulumi/readProgramArgs";
 import { Stack } from "../../clients/pulumi/stack";
 import type { TrafficOptions } from "../../operations/traffic/traffic";
 import { validateAndPlan } from "../../core/plan/load";
@@ -88,13 +89,15 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
     throw new UsageError(`--of applies only to writer faults, such as --fault writer-killed, not to ${options.fault}`);
 
   const stackName = options.stack ?? (await Stack.openExisting({})).options.name;
-  const { plan: filePlan, provider } = loadStackFile(stackName, options.configFile);
-  const lab = findLabCloud(provider["cloud"]);
+  const project = readProjectFile(findProjectFolder());
+  const file = options.configFile ?? join(findProjectFolder(), getStackFilePath(stackName, project));
+  const { raw, cloud, region, problems } = readStackFile(file, project);
+  if (problems.length > 0) throw new Error(formatProblems(problems, file));
+  const lab = findLabCloud(cloud);
   const stack = await openStack(stackName, lab);
-  // Floating IPs, and IPv6 prefixes from a subnet pool, are recorded only in the Pulumi state.
-  const plan = filePlan.external.routed
-    ? loadStackFile(stackName, options.configFile, deployedLayout(await stack.deployed())).plan
-    : filePlan;
+  const deployed = await stack.deployed();
+  const { config = raw, provider = { cloud, region } } = (await readProgramArgs(stack, raw, deployed)) ?? {};
+  const plan = planDrilledCluster(config, stackName, deployedLayout(deployed));
   const folder = createPrivateFolder("drill");
   await using fleet = await Fleet.open(stack);
   return await withOperationLock(stack, await readDeployedCluster(stack), ["drill", options.fault], () =>
@@ -167,22 +170,18 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
   return guarantees.every(({ isMet }) => isMet) ? 0 : 1;
 }
 
-function loadStackFile(
+function planDrilledCluster(
+  raw: Record<string, unknown>,
   stackName: string,
-  configFile?: string,
-  deployed?: DeployedLayout,
-): Pick<DrillContext, "plan" | "provider"> {
-  const project = readProjectFile(findProjectFolder());
-  const file = configFile ?? join(findProjectFolder(), getStackFilePath(stackName, project));
-  const { raw, cloud, region, problems: readProblems } = readStackFile(file, project);
+  deployed: DeployedLayout,
+): DrillContext["plan"] {
   if (Object.hasOwn(raw, "ownConfig"))
     throw new Error(
       "Cannot run a drill on a stack with `ownConfig`. To test a failover, stop keepalived on the master.",
     );
-  const { plan, problems } =
-    readProblems.length > 0 ? { problems: readProblems } : validateAndPlan(raw, stackName, new Date(), deployed);
-  if (!plan) throw new Error(formatProblems(problems, file));
-  return { plan, provider: { cloud, region } };
+  const { plan, problems } = validateAndPlan(raw, stackName, new Date(), deployed);
+  if (!plan) throw new Error(formatProblems(problems, `stack ${stackName}`));
+  return plan;
 }
 
 /** Returns a client for the local lab cloud if `cloud` names it. The installed package does not include the lab. */

@@ -23,6 +23,7 @@ import { findUnencryptedSecrets } from "../../core/config/unencryptedSecrets";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { interruptSignal } from "../../clients/interruption";
 import { findEnclosingProject, findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project";
+import { readProgramArgs } from "../../clients/pulumi/readProgramArgs";
 import { Stack } from "../../clients/pulumi/stack";
 import { describePlan } from "../../core/plan/describe";
 import { checkTenantConflicts, NO_DEPLOYED_ADDRESSES } from "../../core/plan/lint/tenants";
@@ -73,9 +74,16 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const project = readProjectFile(projectFolder);
   const folder =
     resolve(projectFolder, project.stackConfigDir) === resolve(dirname(file)) ? projectFolder : dirname(file);
-  const { raw, cloud, problems: readProblems } = readStackFile(file, project);
+  const { raw: stored, cloud, problems: readProblems } = readStackFile(file, project);
   if (readProblems.length > 0) return printProblems(readProblems, file);
   const deployed = options.fileOnly ? "--file-only was given" : await tryReadDeployedState(stack);
+  const isDraft = typeof deployed === "string" || (argument !== undefined && hasYamlExtension(argument));
+  const args = isDraft ? undefined : await readProgramArgs(await Stack.openExisting({ name: stack }), stored, deployed);
+  if (args && options.pin)
+    throw new UsageError(
+      `--pin edits the stack file, but the program has the settings of stack ${stack}. Set each \`slot\` there`,
+    );
+  const raw = args?.config ?? stored;
   interruptSignal.throwIfAborted();
   const knownSlots = typeof deployed === "string" ? UNKNOWN_DEPLOYMENT : deployedLayout(deployed);
   const {
@@ -91,10 +99,10 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const releaseInfo = await readReleases(spec, basePlan, folder, state);
   const plan = assignDbMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
-  const otherStacks = planTenants(options.fileOnly ? [] : readOtherStackFiles(folder, stack));
+  const otherStacks = planTenants(options.fileOnly || args ? [] : readOtherStackFiles(folder, stack));
   const inUse = typeof deployed === "string" ? NO_DEPLOYED_ADDRESSES : addressesInUse(deployed);
   const conflicts = checkTenantConflicts(tenant, otherStacks.tenants, inUse);
-  const exposures = [...checkSshExposure(raw, plan), ...findUnencryptedSecrets(raw)];
+  const exposures = [...checkSshExposure(raw, plan), ...findUnencryptedSecrets(stored)];
   const nodeFiles = readNodeFiles();
   const planProblems = [
     ...checkRenderedFiles(plan, (node) => renderServerFiles(plan, node, nodeFiles.samples)),

@@ -1,4 +1,5 @@
-import { readDeployedCluster } from "../../clients/pulumi/deployed";
+import { readStackConfig } from "../../clients/pulumi/readStackConfig";
+import { readClusterOutputs } from "../../clients/pulumi/readClusterOutputs";
 import type { ClusterSummary } from "../../core/plan/describe";
 import { renderPrometheusYaml } from "../../core/tiers/monitoring/render/files";
 import { MONITORING_PORTS } from "../../core/tiers/monitoring/monitoring";
@@ -44,13 +45,13 @@ async function readScrapeConfigs(options: PrometheusOptions): Promise<object[]> 
   if (!/^[^\s/]+:\d+$/.test(options.blackbox))
     throw new UsageError("--blackbox needs a host and a port, such as blackbox:9115");
   const stack = await openSelectedStack(options);
-  const [outputs, deployed] = await Promise.all([stack.outputs<ClusterSummary>(), readDeployedCluster(stack)]);
+  const [outputs, deployed] = await Promise.all([readClusterOutputs(stack), stack.deployed()]);
   if (!deployed.urls) throw new Error(notDeployedMessage(stack.options.name));
   const customer =
-    ((await stack.config()).customer as string | undefined) ??
-    deployedLayout(await stack.deployed()).customer ??
+    ((await readStackConfig(stack, deployed)).customer as string | undefined) ??
+    deployedLayout(deployed).customer ??
     stack.options.name;
-  const cluster = describeScrapeTargets(customer, outputs, deployed);
+  const cluster = describeScrapeTargets(customer, outputs as ClusterSummary, deployed);
   if (cluster.servers.length === 0 && deployed.cloud.used)
     console.error(
       "This covers only HAProxy and the VIPs. To scrape the servers too, set `monitoring.exposeServers: true`.",

@@ -15,6 +15,8 @@ export interface CloudAccess extends CloudConnection {
 type CloudSettings = Record<string, string>;
 
 const SETTING_ALIASES: CloudSettings = {
+  user_name: "username",
+  cacert_file: "cacert",
   tenant_id: "project_id",
   tenant_name: "project_name",
   auth_token: "token",
@@ -26,7 +28,8 @@ const SETTING_ALIASES: CloudSettings = {
  * provider, so that both use the same project: variables only fill in missing credentials, but override the region and
  * the TLS settings.
  *
- * @param provider the OpenStack provider's configuration, in which `cloud` names an entry of clouds.yaml
+ * @param provider the OpenStack provider's configuration, which overrides the variables. `cloud` names an entry of
+ * clouds.yaml.
  * @throws if no cloud is configured
  */
 export function resolveCloudAccess(provider: Record<string, unknown>, environment: NodeJS.ProcessEnv): CloudAccess {
@@ -35,10 +38,16 @@ export function resolveCloudAccess(provider: Record<string, unknown>, environmen
       key.startsWith("OS_") ? [[key.slice("OS_".length).toLowerCase(), value] as const] : [],
     ),
   );
-  const stack = normalizeSettings(Object.entries(provider));
-  const name = stack.cloud ?? variables.cloud;
+  const configured = normalizeSettings(
+    Object.entries(provider).map(([key, value]) => [
+      key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`),
+      typeof value === "boolean" ? String(value) : value,
+    ]),
+  );
+  const given = { ...variables, ...configured };
+  const name = given.cloud;
   const file = name === undefined ? {} : readCloudSettings(name, environment);
-  const auth = { ...variables, ...file };
+  const auth = { ...given, ...file };
   if (auth.auth_url === undefined)
     throw new Error(
       name === undefined
@@ -49,8 +58,8 @@ export function resolveCloudAccess(provider: Record<string, unknown>, environmen
     throw new Error(
       `The Keystone URL ${auth.auth_url} does not start with https://. Correct OS_AUTH_URL, or auth.auth_url in clouds.yaml`,
     );
-  const { region_name, cacert, cert, key, insecure, verify = "true" } = { ...file, ...variables };
-  const region = stack.region ?? region_name;
+  const { region_name, cacert, cert, key, insecure, verify = "true" } = { ...file, ...given };
+  const region = configured.region ?? region_name;
   return {
     auth,
     ...(region !== undefined && { region }),

@@ -1,4 +1,5 @@
 import type { ClusterSummary } from "../../core/plan/describe";
+import { readClusterOutputs } from "../pulumi/readClusterOutputs";
 import type { Stack } from "../pulumi/stack";
 import { SshClient } from "./sshClient";
 
@@ -15,7 +16,7 @@ export class Fleet extends SshClient {
   }
 
   static async open(stack: Stack): Promise<Fleet> {
-    const outputs = await stack.outputs<Partial<ClusterOutputs>>({ secrets: true });
+    const outputs = await readClusterOutputs(stack);
     if (outputs.servers === undefined)
       throw new Error(`Stack ${stack.options.name} has no outputs yet. Run pulumi up to create the cluster`);
     return new Fleet(outputs as ClusterOutputs);

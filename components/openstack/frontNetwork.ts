@@ -24,8 +24,9 @@ export class FrontNetwork extends pulumi.ComponentResource {
     name: string,
     private readonly plan: Plan,
     enablesPortSecurity = false,
+    opts?: pulumi.ComponentResourceOptions,
   ) {
-    super("ha-cluster:openstack:FrontNetwork", name);
+    super("ha-cluster:openstack:FrontNetwork", name, {}, opts);
     const { network, ipv4, ipv6, routed } = plan.external;
     const parent = { parent: this };
     const options = { ...parent, customTimeouts: NEUTRON_TIMEOUTS };

@@ -30,6 +30,8 @@ export const RUN_ENV_VARIABLES = {
   recoveryRun: "HA_CLUSTER_RECOVERS",
   /** Set by a command that holds the operation lock for the `pulumi up` that it starts. */
   lockHeld: "HA_CLUSTER_LOCK_HELD",
+  /** Set by commands that need the arguments of `HaCluster`: the program writes them to this file, and stops. */
+  argsFile: "HA_CLUSTER_ARGS_FILE",
   /** Set by the toolchain's own language host, whose command plugin needs no SSH agent. */
   ownCommandPlugin: "HA_CLUSTER_OWN_COMMAND_PLUGIN",
 } as const;

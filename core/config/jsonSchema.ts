@@ -19,10 +19,11 @@ function describeInPlainText(schema: z.ZodType): string | undefined {
 }
 
 /**
- * Builds a JSON Schema of `Pulumi.<stack>.yaml`, for completion and hints in editors. It covers keys, types and defaults;
- * `ha-cluster plan` checks the rest.
+ * Builds the JSON Schema of each top-level key.
+ *
+ * @param secretSchema the schema of a secret's value
  */
-export function buildStackFileSchema(): object {
+export function buildKeySchemas(secretSchema: object): Record<string, z.core.JSONSchema._JSONSchema> {
   const { properties = {} } = z.toJSONSchema(stackFileSchema, {
     target: "draft-7",
     io: "input",
@@ -33,11 +34,19 @@ export function buildStackFileSchema(): object {
       if (!field) return;
       jsonSchema.description = `${describeInPlainText(schema) ?? field.what.replace(/,$/, "")}. Example: ${field.example}`;
       jsonSchema.required &&= jsonSchema.required.filter((key) => !KEYS_OPTIONAL_IF_ROUTED.includes(key));
-      if (field.secret) Object.assign(jsonSchema, { anyOf: undefined }, ENCRYPTED_VALUE);
+      if (field.secret) Object.assign(jsonSchema, { anyOf: undefined }, secretSchema);
     },
   });
+  return properties;
+}
+
+/**
+ * Builds a JSON Schema of `Pulumi.<stack>.yaml`, for completion and hints in editors. It covers keys, types and defaults;
+ * `ha-cluster plan` checks the rest.
+ */
+export function buildStackFileSchema(): object {
   const namespaced = Object.fromEntries(
-    Object.entries(properties).map(([key, value]) => [PULUMI_CONFIG_PREFIX + key, value]),
+    Object.entries(buildKeySchemas(ENCRYPTED_VALUE)).map(([key, value]) => [PULUMI_CONFIG_PREFIX + key, value]),
   );
   return {
     $schema: "http://json-schema.org/draft-07/schema#",

@@ -10,6 +10,8 @@ import type { DeployedInventory, RunAuthor } from "./inventory";
 
 /** The deployed state of a stack, parsed from the Pulumi state. */
 export interface Deployed extends DeployedInventory {
+  /** The URNs of the cluster's top-level components, by type. */
+  componentUrns: Partial<Record<string, string>>;
   /** The Nova servers in the Pulumi state, sorted by ID. */
   servers: DeployedServer[];
   /**

@@ -75,7 +75,7 @@ export function parseInventory(state: StateIndex, outputs: Partial<ClusterSummar
     }),
     cloud: {
       used: isCloudServer,
-      provider: state.first("pulumi:providers:openstack")?.inputs ?? {},
+      provider: state.providerConfig,
       groups: new Map(
         groups.flatMap((each) => (each.id === undefined ? [] : [[each.id, readText(each, "name") ?? ""]])),
       ),

@@ -1,5 +1,4 @@
 import { sortUnique } from "../base/sortUnique";
-import type { ClusterSummary } from "../plan/describe";
 import { INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata";
 import type { Role } from "../plan/servers";
 import type { RecordedReleases } from "../tiers/app/release";
@@ -20,6 +19,7 @@ import {
   VOLUME_TYPE,
   PORT_TYPE,
   CLUSTER_TYPE,
+  FRONT_NETWORK_TYPE,
   PROTECTION_TYPE,
   REMOTE_COMMAND_TYPE,
   unwrapSecrets,
@@ -39,7 +39,7 @@ export function parseDeployedState(
 ): Deployed {
   const state = new StateIndex(resources);
   const cluster = state.first(CLUSTER_TYPE);
-  const outputs = unwrapSecrets(state.first("pulumi:pulumi:Stack")?.outputs ?? {}) as Partial<ClusterSummary>;
+  const { outputs } = state;
   const texts = extractSharedFileContents(readInput(cluster, "texts"));
   const expand = (bundle: string): string => expandBundle(bundle, texts);
   const inventory = parseInventory(state, outputs, texts);
@@ -62,6 +62,10 @@ export function parseDeployedState(
     ...inventory,
     ...parseCloudLayout(state, inventory),
     servers,
+    componentUrns: omitUndefined({
+      [CLUSTER_TYPE]: cluster?.urn,
+      [FRONT_NETWORK_TYPE]: state.first(FRONT_NETWORK_TYPE)?.urn,
+    }),
     sshUser: readLegacySshUser(outputs.ssh),
     publicKey: readText(cluster, "publicKey") ?? readLegacyPublicKey(state),
     labels: Object.fromEntries(
@@ -97,7 +101,7 @@ function parseCloudLayout(state: StateIndex, { machines, floatingIps }: Deployed
   const pairs = Object.values(externalPorts).map(
     ({ outputs }) => (outputs?.["allowedAddressPairs"] ?? []) as unknown[],
   );
-  const isRouted = state.first("ha-cluster:openstack:FrontNetwork") !== undefined;
+  const isRouted = state.first(FRONT_NETWORK_TYPE) !== undefined;
   const unlessEmpty = <T extends object>(record: T): T | undefined =>
     Object.keys(record).length > 0 ? record : undefined;
   return {

@@ -5,7 +5,7 @@ import { createPrivateFolder } from "../../clients/privateFolder";
 import { getUrnName, REMOTE_COMMAND_TYPE } from "../../core/state/resources";
 import { PULUMI_UP_TIMEOUT_MS } from "../../clients/pulumi/stack";
 import { REFUSAL_WARNING_PREFIX } from "../../core/diff/checkOverwrite";
-import type { ClusterSummary } from "../../core/plan/describe";
+import { StateIndex } from "../../core/state/StateIndex";
 import type { StackOutcome } from "./collectRows";
 import { type FleetMember, quoteFailure } from "./fleetMember";
 import type { FleetChange } from "./rollOutInWaves";
@@ -38,9 +38,9 @@ async function previewMember(member: FleetMember): Promise<MemberPreview> {
   // Pulumi counts a resource as unchanged if only its protection differs, as after a change of `mayDestroy`.
   for (const { op, old, new: planned } of steps)
     if (op === "same" && old?.protect !== planned?.protect) changes.update = (changes.update ?? 0) + 1;
-  // The stack reports its old outputs first, and the planned ones at the end.
-  const root = events.filter(({ resOutputsEvent }) => resOutputsEvent?.metadata.type === "pulumi:pulumi:Stack").at(-1);
-  const { vips = {} } = (root?.resOutputsEvent?.metadata.new?.outputs ?? {}) as Partial<ClusterSummary>;
+  // A component reports its old outputs first, and the planned ones at the end.
+  const { vips = {} } = new StateIndex(events.flatMap(({ resOutputsEvent }) => resOutputsEvent?.metadata.new ?? []))
+    .outputs;
   const details = listDiagnostics(events, ["info", "warning"]);
   if (member.usesExistingHosts) details.push(...steps.flatMap(describeHostStep).sort());
   const isRefused = details.some((message) => message.includes(REFUSAL_WARNING_PREFIX));

@@ -58,7 +58,12 @@ export async function readSecretVersionsFromServers(
   const all = machinesOf(resources);
   const machines = all.machines.filter(({ name }) => all.sshAccess.ssh[name] !== undefined);
   if (machines.length === 0) return { lockedOut: false };
-  const loaded = validateAndPlan(await readStackConfig(stack), stack.options.name, new Date(), deployedLayout(all));
+  const loaded = validateAndPlan(
+    await readStackConfig(stack, all),
+    stack.options.name,
+    new Date(),
+    deployedLayout(all),
+  );
   if (!loaded.plan) return { lockedOut: false };
 
   const plan = withSecretVersions(loaded.plan, loaded.secrets, all);

@@ -2,6 +2,7 @@ import * as openstack from "@pulumi/openstack";
 import { parseAddressRange } from "../../core/config/ip";
 import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 /**
  * Warns about VIP ranges that overlap a Neutron allocation pool. It is only a warning, because Neutron ports reserve
@@ -23,9 +24,11 @@ export async function warnAllocationPoolOverlap({ source, external }: Plan): Pro
 
 /** Returns each allocation pool as `first-last`. */
 async function listAllocationPools({ network: name, ipv4, ipv6 }: Plan["external"]): Promise<string[]> {
-  const { id: networkId } = await openstack.networking.getNetwork({ name });
+  const { id: networkId } = await openstack.networking.getNetwork({ name }, lookupOptions);
   const cidrs = [ipv4.cidr, ipv6 && !ipv6.slaac ? ipv6.prefix : []].flat();
-  const subnets = await Promise.all(cidrs.map((cidr) => openstack.networking.getSubnet({ cidr, networkId })));
+  const subnets = await Promise.all(
+    cidrs.map((cidr) => openstack.networking.getSubnet({ cidr, networkId }, lookupOptions)),
+  );
   return subnets.flatMap(({ allocationPools }) => allocationPools.map(({ start, end }) => `${start}-${end}`));
 }
 

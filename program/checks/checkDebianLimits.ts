@@ -10,6 +10,7 @@ import type { DebianLimit } from "../../core/tiers/debianLimit";
 import { STORAGE_DEBIAN_LIMIT } from "../../core/tiers/storage/storage";
 import { STORES } from "../../core/tiers/store/stores";
 import { logWarnings } from "../report";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 /** Refuses tiers and settings that don't work on their servers' Debian release. An unknown release passes. */
 export async function checkDebianLimits(
@@ -89,7 +90,7 @@ async function queryReleases(tier: readonly PlannedServer[], change: Change) {
 
 /** @param id a deployed server's image, whose name may since have passed to another image */
 async function queryRelease(name: string, id?: string): Promise<number | undefined> {
-  const image = await openstack.images.getImage({ name, mostRecent: true }).catch(() => undefined);
+  const image = await openstack.images.getImage({ name, mostRecent: true }, lookupOptions).catch(() => undefined);
   return detectDebianRelease({ ...((id === undefined || id === image?.id) && image?.properties), name });
 }
 

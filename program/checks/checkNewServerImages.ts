@@ -5,13 +5,14 @@ import { formatProblem, type Problem } from "../../core/config/problems";
 import { type Change, serversToCreate } from "../../core/diff/change";
 import { configKeyForBootVolume, configKeyForImage } from "../../core/diff/checks/machines";
 import type { PlannedServer } from "../../core/plan/plan";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 /** Refuses an image from which a new server could not boot, or that ha-cluster does not support. */
 export async function checkNewServerImages(change: Change): Promise<Problem[]> {
   const servers = serversToCreate(change);
   const checkImage = async (name: string): Promise<Problem[]> => {
     // queryImagesAndZones reports a missing image.
-    const image = await openstack.images.getImage({ name, mostRecent: true }).catch(() => undefined);
+    const image = await openstack.images.getImage({ name, mostRecent: true }, lookupOptions).catch(() => undefined);
     if (!image) return [];
     const users = servers.filter((server) => server.image === name);
     // A cluster that already runs this image must remain able to replace its servers.

@@ -20,6 +20,7 @@ import { checkTakenAddresses } from "./takenAddresses";
 import { checkCinderVolumes } from "./volumes";
 import { providerErrorMessage } from "../cloud/providerError";
 import type { MatchedServers, PlannedAndDeployedServer } from "../../core/diff/matched";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 /* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 
@@ -103,7 +104,7 @@ export async function findStoppedServers(
 /** Returns the names of the available zones, or undefined if this user may not list them. */
 async function listAvailabilityZones(): Promise<string[] | undefined> {
   try {
-    return (await openstack.compute.getAvailabilityZones({})).names;
+    return (await openstack.compute.getAvailabilityZones({}, lookupOptions)).names;
   } catch (error) {
     void pulumi.log.warn(
       `Cannot check the availability zones: ${providerErrorMessage(error)}. Compare the zone names in the stack file with your provider's documentation.`,
@@ -156,7 +157,7 @@ async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }:
   const { network: name, ipv4, ipv6 } = plan.external;
   let networkId: string;
   try {
-    networkId = (await openstack.networking.getNetwork({ name })).id;
+    networkId = (await openstack.networking.getNetwork({ name }, lookupOptions)).id;
   } catch (error) {
     const cause = `network ${name} was not found in this cloud: ${providerErrorMessage(error)}`;
     return [{ path: "external.network", cause, hint: "use a name from `openstack network list`" }];
@@ -182,7 +183,7 @@ async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }:
 
 async function checkSubnetPool(name: string | undefined): Promise<Problem[]> {
   try {
-    if (name !== undefined) await openstack.networking.getSubnetPool({ name, ipVersion: 6 });
+    if (name !== undefined) await openstack.networking.getSubnetPool({ name, ipVersion: 6 }, lookupOptions);
     return [];
   } catch (error) {
     const cause = `IPv6 subnet pool ${name!} was not found in this cloud: ${providerErrorMessage(error)}`;
@@ -212,7 +213,7 @@ async function checkFailedResize({ planned, current }: PlannedAndDeployedServer)
 
 async function queryNovaServer(id: string): Promise<openstack.compute.GetInstanceV2Result | string> {
   try {
-    return await openstack.compute.getInstanceV2({ id });
+    return await openstack.compute.getInstanceV2({ id }, lookupOptions);
   } catch (error) {
     return providerErrorMessage(error);
   }

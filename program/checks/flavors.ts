@@ -5,6 +5,7 @@ import { configKeyForBootVolume, configKeyForFlavor } from "../../core/diff/chec
 import type { PlannedAndDeployedServer } from "../../core/diff/matched";
 import type { PlannedServer } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 const FLAVOR_HINT = "use a name from `openstack flavor list`";
 
@@ -81,7 +82,7 @@ async function checkDisklessFlavors(change: Change): Promise<Problem[]> {
 /** Returns the flavor's disk size in GiB, or the error message. */
 async function queryFlavorDiskGib(name: string): Promise<number | string> {
   try {
-    return (await openstack.compute.getFlavor({ name })).disk ?? 0;
+    return (await openstack.compute.getFlavor({ name }, lookupOptions)).disk ?? 0;
   } catch (error) {
     return providerErrorMessage(error);
   }

@@ -8,11 +8,12 @@ import type { Plan, PlannedServer } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
 import type { PlannedAndDeployedServer } from "../../core/diff/matched";
 import { getDatabaseEngine } from "../../core/tiers/database/engines";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 /** Returns the Glance id of the newest image with that name, or the reason why none was found. */
 export async function findImageId(name: string): Promise<{ id?: string; why?: string }> {
   try {
-    return { id: (await openstack.images.getImage({ name, mostRecent: true })).id };
+    return { id: (await openstack.images.getImage({ name, mostRecent: true }, lookupOptions)).id };
   } catch (error) {
     return { why: providerErrorMessage(error) };
   }
@@ -149,7 +150,7 @@ async function findDifferentOsRelease(name: string, id: string): Promise<string 
 }
 
 async function queryImageProperties(name: string): Promise<Record<string, string | undefined>> {
-  return (await openstack.images.getImage({ name, mostRecent: true })).properties ?? {};
+  return (await openstack.images.getImage({ name, mostRecent: true }, lookupOptions)).properties ?? {};
 }
 
 /** Returns the ids of all images of that Debian release. */
@@ -167,5 +168,5 @@ function listDebianPointReleases(version: string): string[] {
 }
 
 async function listImageIds(properties: Record<string, string>): Promise<string[]> {
-  return (await openstack.images.getImageIds({ properties })).ids;
+  return (await openstack.images.getImageIds({ properties }, lookupOptions)).ids;
 }

@@ -5,6 +5,7 @@ import { formatKeyPath } from "../../core/config/schema/messages";
 import type { Plan } from "../../core/plan/plan";
 import { isDefaultCapacity } from "../../core/tiers/app/capacity";
 import { getAppRuntime } from "../../core/tiers/app/runtimes";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 /**
  * Finds application server groups whose processes cannot fit into their servers' memory even with the smallest
@@ -37,7 +38,7 @@ export async function checkAppProcessesFitMemory({ source, appServers }: Plan): 
 /** Returns the flavor's memory in MiB, or Infinity if it is unknown. */
 async function queryFlavorMemory(name: string): Promise<number> {
   try {
-    return (await openstack.compute.getFlavor({ name })).ram ?? Infinity;
+    return (await openstack.compute.getFlavor({ name }, lookupOptions)).ram ?? Infinity;
   } catch {
     return Infinity;
   }

@@ -12,6 +12,7 @@ import { planServerGroups } from "../../core/plan/serverGroups";
 import type { CloudSession } from "../../clients/openstack/session";
 import { providerErrorMessage } from "../cloud/providerError";
 import { vipPortName } from "../../core/state/resources";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 /** The remaining amount and the limit of one quota. Both are `Infinity` if it is unlimited. */
 interface QuotaHeadroom {
@@ -161,7 +162,7 @@ function countNewFrontResources({ external, vips, loadBalancers }: Plan, { route
 
 async function queryFlavorSize(name: string): Promise<FlavorSize | string> {
   try {
-    const { vcpus = 0, ram = 0 } = await openstack.compute.getFlavor({ name });
+    const { vcpus = 0, ram = 0 } = await openstack.compute.getFlavor({ name }, lookupOptions);
     return { vcpus, ram };
   } catch (error) {
     return providerErrorMessage(error);

@@ -6,6 +6,7 @@ import type { Plan } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
 import type { MatchedServers } from "../../core/diff/matched";
 import { vipPortName } from "../../core/state/resources";
+import { lookupOptions } from "../cloud/lookupOptions";
 
 export interface NewExternalAddress {
   path: string;
@@ -68,7 +69,8 @@ export async function checkTakenAddresses(
   if (addresses.length === 0) return [];
   try {
     const networkId =
-      deployed.externalNetwork ?? (await openstack.networking.getNetwork({ name: plan.external.network })).id;
+      deployed.externalNetwork ??
+      (await openstack.networking.getNetwork({ name: plan.external.network }, lookupOptions)).id;
     const problems = await Promise.all(addresses.map((each) => checkAddressIsFree(each, networkId)));
     return problems.flatMap((each) => each ?? []);
   } catch (error) {
@@ -84,9 +86,9 @@ async function checkAddressIsFree(
   { path, address, machine }: NewExternalAddress,
   networkId: string,
 ): Promise<Problem | undefined> {
-  const { ids } = await openstack.networking.getPortIds({ networkId, fixedIp: address });
+  const { ids } = await openstack.networking.getPortIds({ networkId, fixedIp: address }, lookupOptions);
   if (ids[0] === undefined) return undefined;
-  const { id, name, deviceId } = await openstack.networking.getPort({ portId: ids[0], networkId });
+  const { id, name, deviceId } = await openstack.networking.getPort({ portId: ids[0], networkId }, lookupOptions);
   const port = `port ${name === undefined || name === "" ? id : `${name} (${id})`}`;
   if (deviceId !== undefined && deviceId === machine) return undefined;
   if (deviceId !== undefined && deviceId !== "")

@@ -10,6 +10,7 @@ import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { Neutron, type Subnet } from "../../clients/openstack/neutron";
 import { providerErrorMessage } from "./providerError";
+import { lookupOptions } from "./lookupOptions";
 
 interface LoadBalancerAddressChange {
   node: PlannedLoadBalancer;
@@ -30,7 +31,7 @@ export async function checkSubnetExists(
   expectsSlaac = false,
 ): Promise<Problem | undefined> {
   try {
-    const { ipv6AddressMode, ipv6RaMode } = await openstack.networking.getSubnet({ cidr, networkId });
+    const { ipv6AddressMode, ipv6RaMode } = await openstack.networking.getSubnet({ cidr, networkId }, lookupOptions);
     const isSlaac = [ipv6AddressMode, ipv6RaMode].some((mode) => mode === "slaac" || mode === "dhcpv6-stateless");
     if (isSlaac === expectsSlaac) return undefined;
     return {

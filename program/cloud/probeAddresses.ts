@@ -5,6 +5,7 @@ import type { Plan } from "../../core/plan/plan";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
 import type { NewExternalAddress } from "../checks/takenAddresses";
 import { providerErrorMessage } from "./providerError";
+import { lookupOptions } from "./lookupOptions";
 
 /** Matches Neutron's error for an address in use. The error does not name the project that holds it. */
 const ADDRESS_IN_USE_PATTERN = /already allocated/i;
@@ -48,7 +49,7 @@ export async function probeAddresses(
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (plan.source === "existing" || addresses.length === 0) return [];
-  const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network });
+  const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network }, lookupOptions);
   try {
     const session = await openSession();
     const probe = (subset: readonly NewExternalAddress[]) => probePortCreation(session, network, plan, subset);

@@ -8,6 +8,7 @@ import type { Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
 import { capacityTestServerSelector, type NovaServer } from "../../clients/openstack/nova";
+import { lookupOptions } from "./lookupOptions";
 
 /** The first Nova microversion that accepts `networks: "none"`. */
 const NO_NETWORK_MICROVERSION = "2.37";
@@ -60,7 +61,7 @@ export async function probeZoneCapacity(
       const { role, image, flavor } = step.planned;
       const group = serverGroups[role];
       if (group === undefined) throw new Error(`the Pulumi state has no server group for role ${role}`);
-      const { id: flavorId } = await openstack.compute.getFlavor({ name: flavor! });
+      const { id: flavorId } = await openstack.compute.getFlavor({ name: flavor! }, lookupOptions);
       prober ??= await CapacityProber.start(await openSession(), clusterName, pause, stopped.signal);
       capacity[zoneCapacityKey(step.planned)] = await prober.hasCapacityFor(step, {
         group,

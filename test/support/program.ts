@@ -134,7 +134,11 @@ function blockConnectionsExceptTo(port: number): void {
   });
 }
 
-async function startCloudApi({ roles = ["member"], serverDescription, portSecurity }: Scenario, requests: string[]) {
+/** Starts a mock of the OpenStack API on loopback. */
+export async function startCloudApi(
+  { roles = ["member"], serverDescription, portSecurity }: Omit<Scenario, "config">,
+  requests: string[],
+) {
   const answer = async (method: string, url: string, body: string): Promise<[status: number, body: unknown]> => {
     if (url === "/v3/auth/tokens") {
       const catalog = ["compute", "network"].map((type) => ({

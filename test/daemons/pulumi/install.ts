@@ -18,12 +18,12 @@ export async function findGitUrl(): Promise<string> {
   return `git+file://${PACKAGE_ROOT}#${(await execOrThrow("git", ["rev-parse", "HEAD"], { cwd: PACKAGE_ROOT })).trim()}`;
 }
 
-/** Installs the package into a new folder. */
-export async function installPackage(source: string, folder: string): Promise<void> {
+/** Installs the package into a new folder, together with any other packages. */
+export async function installPackage(source: string, folder: string, ...others: string[]): Promise<void> {
   mkdirSync(folder);
   // The dependencies' install scripts are optional, and would download a Pulumi plugin and Node.js headers.
   writeFileSync(join(folder, "package.json"), JSON.stringify({ allowScripts }));
-  const args = ["install", "--prefer-offline", "--no-audit", "--no-fund", source];
+  const args = ["install", "--prefer-offline", "--no-audit", "--no-fund", source, ...others];
   await execOrThrow("npm", args, { cwd: folder, timeout: NPM_TIMEOUT_MS });
 }
 

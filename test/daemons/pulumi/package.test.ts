@@ -9,6 +9,8 @@ import runCheckoutProgram from "../../../index";
 import { exec, execOrThrow } from "../../../clients/exec";
 import { PACKAGE_ROOT } from "../../../clients/project";
 import { Stack } from "../../../clients/pulumi/stack";
+import { EncryptedSecret } from "../../../core/base/encrypted";
+import { readStackFile } from "../../../core/config/readStackFile";
 import { cloud, TRIXIE } from "../../support/mockCloud";
 import { temporaryFolder } from "../../support/folder";
 import { runProgram } from "../../support/program";
@@ -173,18 +175,39 @@ describe("the package, installed from the `npm pack` tarball", () => {
     assert.match(await preflight(), /stack beta creates its servers in OpenStack/);
   });
 
-  test("the type declarations accept a correct program and reject a misspelled output", async () => {
+  test("HaCluster's arguments are documented, and the SDK is the project's own", () => {
+    const declaration = readFileSync(join(installed, "dist", "program", "haClusterArgs.d.ts"), "utf8");
+    assert.match(declaration, /\/\*\* The internal subnet, .* \*\/\n\s+"cidr": Input<string>;/);
+    const manifest = requireFromProject("ha-cluster/package.json") as Record<string, object>;
+    assert.ok("@pulumi/pulumi" in manifest["peerDependencies"]! && !("@pulumi/pulumi" in manifest["dependencies"]!));
+  });
+
+  test("the type declarations accept the README's program and the examples, and reject misspelled names", async () => {
+    const readme = readFileSync(join(PACKAGE_ROOT, "README.md"), "utf8");
+    writeFileSync(join(project, "readme.ts"), /```ts\n(.*?)```/s.exec(readme)![1]!);
+    const examples = readdirSync(join(PACKAGE_ROOT, "docs", "examples"))
+      .filter((name) => name.endsWith(".yaml"))
+      .map((name) => ({ ...readStackFile(join(PACKAGE_ROOT, "docs", "examples", name)).raw, rootSecret: "" }))
+      .map((raw) => JSON.stringify(raw, (_, value: unknown) => (value instanceof EncryptedSecret ? "" : value)));
     writeFileSync(
       join(project, "program.ts"),
-      `import { createCluster } from "ha-cluster";
+      `import { createCluster, HaCluster, type HaClusterArgs } from "ha-cluster";
 export const urls: Promise<string[]> = createCluster().then((cluster) => cluster.urls);
 export const typo = createCluster().then((cluster) => cluster.ursl);
+new HaCluster("shop", { rootSecret: "", vips: { www: { ipv5: "" } } });
+export const examples: HaClusterArgs[] = [${examples.join()}];
 `,
     );
     const options = ["--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "--target", "es2022"];
-    const { stdout } = await exec(join(PACKAGE_ROOT, "node_modules", ".bin", "tsc"), [...options, "program.ts"], {
-      cwd: project,
-    });
-    assert.match(stdout, /^program\.ts\(3,\d+\): error TS\d+: Property 'ursl' does not exist.*\n$/);
+    const { stdout } = await exec(
+      join(PACKAGE_ROOT, "node_modules", ".bin", "tsc"),
+      [...options, "program.ts", "readme.ts"],
+      {
+        cwd: project,
+      },
+    );
+    const errors = stdout.split("\n").filter((line) => /^\S/.test(line));
+    assert.equal(errors.length, 2, stdout);
+    assert.match(stdout, /^program\.ts\(3,.*'ursl' does not exist.*\nprogram\.ts\(4,[^]*'ipv5' does not exist/);
   });
 });

@@ -39,3 +39,16 @@ test("an unusable login names the setting to change", () => {
   ] as const)
     assert.throws(() => buildTokenRequest(resolveEntry(fields).auth), message);
 });
+
+test("a provider's own login overrides the variables", () => {
+  const provider = { authUrl: "https://a.example", userName: "ann", tenantName: "shop", insecure: true };
+  const { auth, tls } = resolveCloudAccess(provider, {
+    OS_USERNAME: "bob",
+    OS_PROJECT_NAME: "other",
+    OS_PASSWORD: "p",
+  });
+  assert.deepEqual(
+    [auth.auth_url, auth.username, auth.project_name, auth.password, tls],
+    ["https://a.example", "ann", "shop", "p", { rejectUnauthorized: false }],
+  );
+});
