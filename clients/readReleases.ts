@@ -11,6 +11,7 @@ import { createPrivateFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
 import { findProjectFiles } from "./findProjectFiles";
 import { findIgnoredEnvFiles, listReleasePaths } from "./listReleasePaths";
+import { findOwnDatabase } from "../core/tiers/database/users/groupAccounts";
 import { hasBuildStep, normalizeReleasePath } from "../core/tiers/app/options";
 import {
   BUILD_SETTINGS_ENTRY,
@@ -175,10 +176,12 @@ async function readReleaseContents(file: string, stats: Stats, group: AppServers
   const { dependencies, build } = group;
   const { entries, archive } = await (stats.isDirectory() ? readFolderRelease(file, group) : readArchiveRelease(file));
   if (entries.length === 0) throw new Error("is empty");
-  if (!hasBuildStep(group)) return { entries, archive };
+  const database = findOwnDatabase(group);
+  if (!hasBuildStep(group) && database === undefined) return { entries, archive };
   // The build settings count as content, so that changing them builds a new release and leaves the running one intact.
+  // A new database needs the release's migration, too.
   const fingerprint = createHash("sha256")
-    .update(JSON.stringify([dependencies, build]))
+    .update(JSON.stringify([dependencies, build, ...(database === undefined ? [] : [database])]))
     .digest("hex");
   return { entries: [...entries, { path: BUILD_SETTINGS_ENTRY, fingerprint, bytes: 0 }], archive };
 }

@@ -23,7 +23,7 @@ import { ExistingMachines } from "./machines/existing";
 import type { MachineSource } from "./machines/machine";
 import { OpenStackMachines } from "./machines/openstack";
 import type { FrontNetwork } from "./openstack/frontNetwork";
-import { acceptOldAndNewPasswords, revokeOldPasswords } from "./passwords";
+import { acceptOldAndNewPasswords, lockFormerAccounts, revokeOldPasswords } from "./passwords";
 import { Protection } from "./protection";
 import { NodeScripts } from "./scripts";
 import { StorageServer } from "./storageServer";
@@ -133,7 +133,12 @@ export class Cluster extends pulumi.ComponentResource {
     const everything = [...machines.shared, ...balancers, ...databases, ...stores, ...apps];
     if (machines instanceof OpenStackMachines) {
       const allServers = [...balancers, ...databases, ...stores, ...apps];
-      everything.push(...revokeOldPasswords(context, machines, balancers, parent, [...databases, ...stores, ...apps]));
+      const revoked = revokeOldPasswords(context, machines, balancers, parent, [...databases, ...stores, ...apps]);
+      // Revoking a password may restart a database, so the accounts are locked afterwards.
+      everything.push(
+        ...revoked,
+        ...lockFormerAccounts(context, machines, balancers, parent, [...allServers, ...revoked]),
+      );
       keyRemovals.push(
         ...removeOldSshKeys(context, balancers, (id, route) => machines.connectionTo(id, route), parent, allServers),
       );

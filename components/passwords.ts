@@ -15,6 +15,7 @@ import type { PlannedAndDeployedServer } from "../core/diff/matched";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import type { PlannedServer } from "../core/plan/plan";
 import { isTlsLevelAtLeast } from "../core/tiers/database/tls";
+import { renderAcceptedDatabasePasswords } from "../core/tiers/database/render/renderAcceptedDatabasePasswords";
 import { planOneTimeStep } from "../core/diff/oneTimeStep";
 
 /**
@@ -77,6 +78,22 @@ export function revokeOldPasswords(
     machines.connectionTo(planned.id, { host: planned.internal, jump }),
   );
   return [done, ...perServer];
+}
+
+/** Locks the database accounts that no group uses any more. Until `dependencies` complete, an application still may. */
+export function lockFormerAccounts(
+  { plan, change }: ClusterContext,
+  machines: OpenStackMachines,
+  balancers: readonly LoadBalancer[],
+  opts: { parent: pulumi.Resource },
+  dependencies: PrerequisiteResources,
+): PrerequisiteResources {
+  if (!change.accountLock) return [];
+  const { id, datacenter, internal } = plan.databases[0]!;
+  const jump = balancers.find((each) => each.datacenter === datacenter)!.ssh;
+  const script = `${withTimeout(`${SERVER_SCRIPTS_DIR}/lock-former-accounts.sh`)} ${requireDatabaseCluster(plan).engine}`;
+  const ssh = machines.connectionTo(id, { host: internal, jump });
+  return [declareOneTimeCommand("database-accounts", { ssh, script, ...change.accountLock }, opts, dependencies)];
 }
 
 type PasswordRotationPhase = "passwords" | "password";
@@ -144,10 +161,12 @@ function updateDatabasePasswords(
   opts: { parent: pulumi.Resource },
   dependencies: PrerequisiteResources,
 ): pulumi.Resource {
-  const { user, engine } = requireDatabaseCluster(plan);
+  const cluster = requireDatabaseCluster(plan);
+  const { user, engine } = cluster;
   const { labels, isDue } = change.password!;
-  const passwords = versions.map((version) => secrets.databasePassword(user, version)).join("\n");
-  const stdin = pulumi.secret(`passwords='${passwords}'\n${nodeFiles.passwords[engine]!}`);
+  const stdin = pulumi.secret(
+    renderAcceptedDatabasePasswords(cluster, secrets, versions) + nodeFiles.passwords[engine]!,
+  );
   // The script runs on one node, which replicates the change.
   const script = `timeout -k 10 90 sh -s -- ${user}`;
   return declareOneTimeCommand(step, { ssh, script, label: labels[step], isDue, stdin }, opts, dependencies);

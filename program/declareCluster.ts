@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { assignConfigAuthors } from "../core/diff/author";
 import type { Change } from "../core/diff/change";
 import { describeTlsChange } from "../core/diff/checks/tls";
+import { describeDatabaseSwitches } from "../core/diff/groupDatabases";
 import { describeUserChanges } from "../core/diff/databaseUsers";
 import { renderConfigTextByServer } from "../core/diff/files";
 import {
@@ -134,6 +135,7 @@ function printChangeSummary(
     ...summarizeDiff(change, deployed, bundles, describeLostLogins(secrets, derived, deployed)),
     ...describeTlsChange(plan, deployed),
     ...describeUserChanges(plan, deployed),
+    ...describeDatabaseSwitches(plan, deployed),
     ...describeCertificateChanges(plan, deployed),
     ...describeSecretChanges(secrets, derived, deployed),
     ...describeReleaseChanges(releases, deployed.releases),

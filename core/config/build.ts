@@ -28,6 +28,7 @@ import {
 } from "./spec";
 import { sortedKeys, sortedEntries } from "./schema/draft";
 import type { StackFile } from "./schema/stackFile";
+import { findGroupAccount, findOwnDatabase } from "../tiers/database/users/groupAccounts";
 import type { DatabaseAccess } from "../tiers/database/users/users";
 import type { ExistingHost, SshLogin, OsRelease } from "./hosts";
 import { normalizeReleasePath, pickAppOptions } from "../tiers/app/options";
@@ -103,6 +104,9 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       ...(group.readsPasswordFile && { readsPasswordFile: true }),
       uses: sortUnique(group.uses),
       ...(group.shared && { shared: sortUnique(group.shared.map(normalizeReleasePath)) }),
+      ...(group.database !== undefined &&
+        findGroupAccount(group) &&
+        !group.readsPasswordFile && { connectionUrls: true }),
       ...pickAppOptions(group),
       ...(isJarRelease(group.release) && group.command === undefined && { jar: RELEASE_JAR_NAME }),
       ...buildWorkers(group.workers),
@@ -117,7 +121,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
       ...(file.database.idleTimeout !== undefined && { idleTimeout: file.database.idleTimeout }),
       ...(file.database.settings && { serverSettings: file.database.settings }),
-      ...buildDatabaseAccess(file.database),
+      ...buildDatabaseAccess(file),
       settings: pickEngineSettings(file.database),
       flavor: perDatacenter(file.database.flavor, sortedKeys(file.datacenters)),
       image: file.database.image ?? file.image,
@@ -249,8 +253,16 @@ function buildHttpUsers({ services }: StackFile): Pick<Secrets, "httpUsers"> {
   return Object.keys(httpUsers).length > 0 ? { httpUsers } : {};
 }
 
-function buildDatabaseAccess({ databases, users: written }: StackFile["database"]): { access?: DatabaseAccess } {
-  const users = sortedEntries(written).map(([name, { reads, writes }]) => ({
+function buildDatabaseAccess({ database, appServers }: StackFile): { access?: DatabaseAccess } {
+  const accounts = Object.values(appServers)
+    .filter(findOwnDatabase)
+    .map((group) => findGroupAccount(group)!);
+  const databases = [...database.databases, ...accounts.map((account) => account.database)];
+  const privileges: Record<string, Record<"reads" | "writes", string[]>> = {
+    ...database.users,
+    ...Object.fromEntries(accounts.map((account) => [account.user, { reads: [], writes: [account.database] }])),
+  };
+  const users = sortedEntries(privileges).map(([name, { reads, writes }]) => ({
     name,
     reads: sortUnique([...reads, ...writes]),
     writes: sortUnique(writes),

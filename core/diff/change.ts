@@ -13,6 +13,7 @@ import { type SshAccessChanges, planSshAccess } from "./logins";
 import { type TemporaryServerConfig, planTemporaryConfigs, planConnectionDrainPause } from "./transitions";
 import { findServersWithRelease, hasIndependentReleases } from "./releases";
 import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves";
+import { planAccountLock } from "./groupDatabases";
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
 import { mayBeBlockedByPeerFirewall } from "./departures";
 import { findOutdatedPrefixLengths } from "./sshRoutes";
@@ -148,6 +149,8 @@ export interface Change
   versions: ActiveSecretVersions;
   /** The rotation of the database password. Absent if the password was never rotated. */
   password?: PasswordRotation;
+  /** The step that locks the database accounts that no group uses. Absent if no group ever had its own. */
+  accountLock?: OneTimeStep;
   /** IDs of the application servers to which the configured application release was already uploaded. */
   serversWithRelease: string[];
   /** Whether the other application groups proceed when one fails. False in a run that resizes or replaces servers. */
@@ -235,6 +238,7 @@ export function computeClusterChange(
   const password = kept.some(({ planned }) => planned.role === "database")
     ? planPasswordRotation(versions, deployed)
     : undefined;
+  const accountLock = planAccountLock(plan, deployed);
   const { number, isComplete, settled = [] } = deployed.rollout;
   const computeTriggers = (step: PushStep): Record<string, string> =>
     mapValues(deployed.steps[step], ({ trigger }, id) => {
@@ -292,6 +296,7 @@ export function computeClusterChange(
     ...(backendTransition && { backendTransition }),
     versions,
     ...(password && { password }),
+    ...(accountLock && { accountLock }),
     serversWithRelease: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
     isolatesAppGroups: resized.length + replaced.length === 0 && hasIndependentReleases(plan, deployed),
     ...planSshAccess(formatSshUserAndKeyVersions(plan), versions, { existing, reachable, rebuilt }),

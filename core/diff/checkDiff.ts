@@ -39,6 +39,7 @@ import {
 } from "./checks/transitions";
 import { checkZoneCapacity, checkZoneChanges } from "./checks/zones";
 import type { Deployed } from "../state/deployed";
+import { checkDatabaseSwitches } from "./groupDatabases";
 import { checkRootSecret } from "./rootSecret";
 import { checkStorageChange } from "./checks/storage";
 
@@ -76,6 +77,7 @@ export function checkDiff(
     ...(network.length > 0 ? [] : checkInternalIpsUnchanged(change)),
     ...checkAppRuntimesUnchanged(change, deployed),
     ...checkDatabaseEngineUnchanged(plan, deployed),
+    ...firstProblemPerPath(checkDatabaseSwitches(plan, deployed)),
     ...checkSshUser(plan, deployed, change),
     ...(root.length > 0
       ? root

@@ -1,4 +1,5 @@
 import type { Plan } from "../plan/plan";
+import { isGroupAccount } from "../tiers/database/users/groupAccounts";
 import { parseDatabaseAccess, type DatabaseUser, DATABASE_USERS_FILE } from "../tiers/database/users/users";
 import type { Deployed } from "../state/deployed";
 
@@ -19,6 +20,8 @@ export function describeUserChanges(
         describePrivileges(each.find((user) => user.name === name)),
       );
       if (oldPrivileges === newPrivileges) return [];
+      if (isGroupAccount({ name }))
+        return `database account ${name}: ${newPrivileges ?? "is LOCKED after the applications have been updated"}`;
       if (newPrivileges === undefined) return `database.users.${name}: is LOCKED, and its sessions are terminated`;
       return `database.users.${name}: ${newPrivileges}; ${oldPrivileges === undefined ? "a manually created user of that name, if any, becomes managed" : `previously: ${oldPrivileges}`}`;
     });

@@ -10,6 +10,7 @@ import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/releas
 import { APP_PACKAGES_FILE } from "../tiers/app/optionFiles";
 import { DATABASE_SHARE_FILE } from "../tiers/app/capacity";
 import { PROXY_CONFIG_PATHS, PROXY_UNIT } from "../tiers/app/proxy/proxyFiles";
+import { findGroupAccount } from "../tiers/database/users/groupAccounts";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { DATABASE_ENGINES } from "../tiers/database/engines";
 import { needsSampleAppRestart } from "../tiers/app/samples";
@@ -249,6 +250,8 @@ function describeServerPasswordChange(
     restartsOnPasswordRotation(node, files)
   )
     return `gets new TLS certificates, which rotate with the database password; after the rotation, ${RESTART_RULES[node.role]!.message}`;
+  if (node.role === "app-server" && password?.isDue === true && !findGroupAccount(node))
+    return restartsOnPasswordRotation(node) ? "gets new store passwords; the application restarts" : undefined;
   if (node.role === "app-server" && password?.isDue === true)
     return `gets the new database password; the application ${restartsOnPasswordRotation(node) ? "restarts" : "reads it from its file"}`;
   if (node.role === "store" && password?.isDue === true && getStoreDefinition(node.store).usesPasswords)
@@ -264,7 +267,8 @@ function restartsOnPasswordRotation(node: PlannedServer, files = ""): boolean {
   if (node.role === "store") return getStoreDefinition(node.store).restartsOnPasswordChange === true;
   return (
     node.role === "app-server" &&
-    (!node.readsPasswordFile || node.uses.some((name) => getStoreDefinition(name).usesPasswords))
+    ((findGroupAccount(node) !== undefined && !node.readsPasswordFile) ||
+      node.uses.some((name) => getStoreDefinition(name).usesPasswords))
   );
 }
 

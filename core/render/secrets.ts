@@ -4,6 +4,7 @@ import type { Secrets } from "../config/spec";
 import type { Plan, PlannedServer } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
 import { renderDatabaseTlsFiles } from "../tiers/database/render/tls";
+import { findGroupAccount, listGroupAccountNames } from "../tiers/database/users/groupAccounts";
 import { renderRoleSecretFiles } from "./files";
 import { renderCredentialFiles } from "./backendOptions";
 import { renderReceiverFiles } from "../tiers/monitoring/alertmanager";
@@ -19,11 +20,16 @@ export function renderServerSecrets(
   configured: Secrets,
   derived: DerivedSecrets,
 ): ConfigFile[] {
+  const account = plan.database && (node.role === "app-server" ? findGroupAccount(node) : plan.database);
+  const groupPasswords = listGroupAccountNames(plan.database?.access).map(
+    (name) => [name, derived.databasePassword(name)] as const,
+  );
   return [
     ...renderRoleSecretFiles(plan, node, {
       ...configured,
       vrrp: configured.vrrpPassword ?? derived.vrrpPassword(),
-      database: plan.database ? derived.databasePassword(plan.database.user) : "",
+      database: account ? derived.databasePassword(account.user) : "",
+      userPasswords: { ...configured.userPasswords, ...Object.fromEntries(groupPasswords) },
       corosync: derived.corosyncKey(),
       storePassword: derived.storePassword.bind(derived),
     }),

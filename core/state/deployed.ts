@@ -213,7 +213,7 @@ export type ActiveSecretVersions = Record<keyof SecretVersions, SecretVersion[]>
  */
 export type PasswordRotationStep = "database-passwords" | "database-password";
 
-export const CLUSTER_STEPS = ["ports-pause", "database-passwords", "database-password"] as const;
+export const CLUSTER_STEPS = ["ports-pause", "database-passwords", "database-password", "database-accounts"] as const;
 
 /**
  * The steps of a push, in order. Each is a Command named `<server ID>-<step>`. `adoption` saves the original

@@ -4,12 +4,12 @@ import { deployedLayout } from "../../core/diff/deployedLayout";
 import type { SshClient } from "../../clients/ssh/sshClient";
 import type { Stack } from "../../clients/pulumi/stack";
 import { requireDatabaseCluster } from "../../core/tiers/database/cluster";
-import { databaseCredentialsOf } from "../../core/tiers/database/engines";
+import { listGroupAccountNames } from "../../core/tiers/database/users/groupAccounts";
 import { readStackConfig } from "../../clients/pulumi/readStackConfig";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
 import { rootSecretFingerprintOf, type SecretVersion, formatSecretVersion } from "../../core/plan/versions";
-import { renderAppServerSecretFiles } from "../../core/tiers/app/render/server";
+import { APP_DATABASE_CREDENTIALS_FILE } from "../../core/tiers/app/render/environment";
 import { VRRP_PASSWORD_FILE, renderVrrpPassword } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import {
@@ -112,7 +112,7 @@ async function readServerSecretFiles(
   refused: Set<string>,
 ): Promise<{ id: string; name: string; text: string }[]> {
   const result: { id: string; name: string; text: string }[] = [];
-  const files = [...renderAppServerSecretFiles(undefined), { path: VRRP_PASSWORD_FILE }].map(({ path }) => path);
+  const files = [APP_DATABASE_CREDENTIALS_FILE, VRRP_PASSWORD_FILE];
   const script = `home=$(getent passwd "\${SUDO_USER:-root}" | cut -d : -f 6)
 cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
   const balancers = machines.filter(({ role }) => role === "load-balancer");
@@ -152,18 +152,17 @@ export function detectSecretVersions(
   answers: ReadonlyMap<string, ServerSecretFiles>,
 ): DetectedSecretVersions | undefined {
   const database = requireDatabaseCluster(plan);
-  const renderers: Partial<Record<keyof ActiveSecretVersions, (version: SecretVersion) => string>> = {
-    sshKey: (version) => secrets.clientKey(version).publicKey.split(" ")[1]!,
+  const renderers: Partial<Record<keyof ActiveSecretVersions, (version: SecretVersion) => string[]>> = {
+    sshKey: (version) => [secrets.clientKey(version).publicKey.split(" ")[1]!],
     databasePassword: (version) =>
-      renderAppServerSecretFiles(databaseCredentialsOf(database, secrets.databasePassword(database.user, version)))[0]!
-        .text,
-    vrrpPassword: (version) => renderVrrpPassword(secrets.vrrpPassword(version)),
+      [database.user, ...listGroupAccountNames(database.access)].map((user) => secrets.databasePassword(user, version)),
+    vrrpPassword: (version) => [renderVrrpPassword(secrets.vrrpPassword(version))],
   };
   const all = [...answers.values()].map(({ text }) => text).join("\n");
   const findVersions = (kind: keyof ActiveSecretVersions): { version: SecretVersion; text: string }[] =>
     listCandidateSecretVersions(plan.secretVersions[kind], rollout.versions?.[kind]).flatMap((version) => {
-      const text = renderers[kind]?.(version);
-      return text !== undefined && all.includes(text) ? [{ version, text }] : [];
+      const text = renderers[kind]?.(version).find((each) => all.includes(each));
+      return text === undefined ? [] : [{ version, text }];
     });
   const kinds = Object.keys(plan.secretVersions) as (keyof ActiveSecretVersions)[];
   const found = kinds.map((kind) => {

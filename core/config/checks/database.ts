@@ -9,7 +9,7 @@ import { servingDatacenterNames } from "./quorum";
 
 /** Validates the settings that depend on the database engine. */
 export function* checkDatabase({ database, appServers, datacenters }: PartialStackFile): Generator<Problem> {
-  yield* checkDatabaseUsers({ database });
+  yield* checkDatabaseUsers({ database, appServers });
   const [name, engine] = Object.entries(DATABASE_ENGINES).find(([each]) => each === database?.engine) ?? [];
   if (!database || !engine) return;
   const port = database.port ?? engine.ports.clients.port;

@@ -1,4 +1,5 @@
 import { DATABASE_ENGINES } from "../../tiers/database/engines";
+import { NO_DATABASE } from "../../tiers/database/users/groupAccounts";
 import { APP_DATABASE_NAME } from "../../tiers/database/users/users";
 import type { Problem } from "../problems";
 import { type PartialStackFile, sortedEntries } from "../schema/draft";
@@ -13,11 +14,20 @@ const PASSWORD_PATTERN = /^[\w+/=.,:@%^*~!?#-]{16,128}$/;
 /** Names that ha-cluster generates: privilege roles, the application's logins, and databases restored as a copy. */
 const GENERATED_NAME_PATTERN = /^ha_cluster|_(owner|reader|[0-9a-f]{8})$/;
 
-export function* checkDatabaseUsers({ database }: PartialStackFile): Generator<Problem> {
+export function* checkDatabaseUsers({ database, appServers }: PartialStackFile): Generator<Problem> {
   const listed = database?.databases;
   for (const [index, name] of (listed ?? []).entries())
     if (name !== undefined) yield* checkDatabaseOrUserName(`database.databases[${index}]`, name, "blog");
-  const known = [...new Set([APP_DATABASE_NAME, ...(listed ?? []).filter((name) => name !== undefined)])];
+  const known = new Set([APP_DATABASE_NAME, ...(listed ?? []).filter((name) => name !== undefined)]);
+  for (const [name, group] of sortedEntries(appServers)) {
+    const path = formatKeyPath(["appServers", name, "database"]);
+    if (group?.database === undefined || group.database === APP_DATABASE_NAME) continue;
+    if (group.database !== NO_DATABASE) {
+      known.add(group.database);
+      yield* checkDatabaseOrUserName(path, group.database, "blog");
+    } else if (group.readsPasswordFile)
+      yield { path, cause: "gives the group no password, but `readsPasswordFile` is set", hint: "remove one of them" };
+  }
   for (const [name, user] of sortedEntries(database?.users)) {
     const path = formatKeyPath(["database", "users", name]);
     yield* checkDatabaseOrUserName(path, name, "reports");
@@ -36,10 +46,10 @@ export function* checkDatabaseUsers({ database }: PartialStackFile): Generator<P
       };
     for (const key of ["reads", "writes"] as const)
       for (const [index, each] of (user[key] ?? []).entries())
-        if (listed && each !== undefined && !known.includes(each))
+        if (listed && each !== undefined && !known.has(each))
           yield {
             path: `${path}.${key}[${index}]`,
-            cause: `database ${quote(each)} is not defined; the stack has ${formatNameList(known)}`,
+            cause: `database ${quote(each)} is not defined; the stack has ${formatNameList([...known])}`,
             hint: "use a defined database, or add this one to `database.databases`",
           };
   }

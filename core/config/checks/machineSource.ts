@@ -34,6 +34,7 @@ export const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
 const OPENSTACK_ONLY_APP_SETTINGS = [
   "bootVolume",
   "connectionUrls",
+  "database",
   "deployKeys",
   "flavor",
   "image",

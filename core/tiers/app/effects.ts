@@ -75,6 +75,10 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.smtp.from": SMTP_CHANGE_EFFECT,
   "appServers.<name>.smtp.user": SMTP_CHANGE_EFFECT,
   "appServers.<name>.smtp.tls": SMTP_CHANGE_EFFECT,
+  "appServers.<name>.database": defineStackKeyEffect(
+    "restart",
+    "The database and its account are created, and then applications restart one at a time. A `release` is built and migrated again. No data is copied or deleted. An account that no group uses is locked at the end. To return to the built-in database, set `app` instead of removing the key. Refused while the servers use `readsPasswordFile`",
+  ),
   "appServers.<name>.connectionUrls": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.phpSettings.<name>": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.jobs.<name>.schedule": JOB_CHANGE_EFFECT,

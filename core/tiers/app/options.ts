@@ -147,9 +147,15 @@ export const appOptionsSchema = z.object({
       example: "{ host: smtp.example.com, from: shop@example.com }",
     })
     .optional(),
+  database: text("the name of a database, or `none`", "blog").optional().register(docs, {
+    description:
+      "The group's [own database](databases-and-users.md#give-a-group-its-own-database), which is created with an account that can use no other. `none` gives the group no account",
+    default: "`app`; `none` for a static site",
+    limits: "at most 32 lowercase letters, digits and underscores; not with `hosts`",
+  }),
   connectionUrls: booleanSchema().optional().register(docs, {
     description: "Set `true` to give the application `DATABASE_URL`, and `REDIS_URL` if it `uses` Redis",
-    default: "`false`",
+    default: "`true` if the group names its `database`, otherwise `false`",
     limits: "not with `hosts` or `readsPasswordFile`",
   }),
   phpSettings: z

@@ -22,7 +22,7 @@ export function isJarRelease(release: string | undefined): boolean {
   return /\.jar$/i.test(release ?? "");
 }
 
-/** The entry of a release's file list that stands for `dependencies` and `build`. */
+/** The entry of a release's file list that stands for `dependencies`, `build` and `database`. */
 export const BUILD_SETTINGS_ENTRY = "(build settings)";
 
 /** Lists the settings that can give a release a new name although its archive stays the same. */

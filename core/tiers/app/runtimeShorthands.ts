@@ -1,4 +1,5 @@
 import { SERVER_SCRIPTS_DIR } from "../../base/file";
+import { NO_DATABASE } from "../database/users/groupAccounts";
 import { type AppOptions, normalizeReleasePath } from "./options";
 import type { Runtime } from "./runtime";
 import { RUNTIMES } from "./runtimes";
@@ -35,6 +36,7 @@ export const RUNTIME_SHORTHANDS: Readonly<Record<string, RuntimeShorthand>> = {
     supportedOptions: ["dependencies", "documentRoot"],
     publishesRelease: true,
     listDefaults: ({ dependencies = "", documentRoot = "." }) => ({
+      database: NO_DATABASE,
       command: `${SERVER_SCRIPTS_DIR}/serve-site.sh ${normalizeReleasePath(documentRoot)}`,
       ...(normalizeReleasePath(dependencies) === "package.json" && { build: PACKAGE_BUILD_COMMAND }),
       ...(documentRoot !== "." && { assets: [documentRoot] }),

@@ -30,6 +30,7 @@ export function databasePortsOf({ port, readPort }: Pick<DatabaseCluster, "port"
 
 /** An application's secret database credentials. They include the user name if it is derived from the password. */
 export interface DatabaseCredentials {
+  database?: string;
   user?: string;
   password: string;
 }

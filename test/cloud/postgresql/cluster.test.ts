@@ -47,6 +47,26 @@ describe("a cluster with PostgreSQL", () => {
     assert.ok(!(await (await opened()).runOrThrow(["stack", "export", "--stack", "test"])).includes(password!));
   });
 
+  test("a group gets its own database, rotates its password and returns, without a failed request", async (t) => {
+    const change = () => withoutFailedRequests(t, () => up(), { path: "/" });
+    file.set("appServers.app.database", "blog");
+    assert.match((await change()).output, /the servers switch from app to blog/);
+    file.set("secretVersions", { databasePassword: 3 });
+    await change();
+    await up("--expect-no-changes");
+    const url = (await asApplication("echo $DATABASE_URL")).trim();
+    const logIn = (database: string) =>
+      asApplication(`psql -Xwt ${url.replace(/\w+$/, database)} -c 'SELECT 7' 2>&1 || :`);
+    assert.match(await logIn("blog"), /^ +7$/m);
+    assert.match(await logIn("app"), /permission denied for database/);
+
+    file.set("appServers.app.database", "app");
+    await change();
+    assert.match(await logIn("blog"), /authentication failed/);
+    await up("--expect-no-changes");
+    await clean();
+  });
+
   test("verify --repair detects and starts a stopped Patroni", async () => {
     await lab.sshOrThrow("test-db-dc3", "systemctl stop patroni");
     const fleet = await Fleet.open(await opened());

@@ -15,13 +15,13 @@ test("a group's only server starts again after it was recreated, and runs jobs w
   const site = Site.open();
   t.after(() => site.close());
   const plan = createPlan(specOf(dualStack({ appServers: { app: { perDatacenter: { dc3: 1 } } } })));
-  const node = { ...plan.appServers[0]!, jobs: { report: { schedule: "@yearly", command: "echo the job ran" } } };
+  const node = { ...plan.appServers[0]!, jobs: { report: { schedule: "* * * * *", command: "echo the job ran" } } };
   const machine = await bootApp(site, "app1", node);
 
   const files = bundleFiles(renderServerFiles(plan, node, readNodeFiles().samples));
   const { stdout } = assertDone(await pushApp(machine, node, files));
   assert.match(stdout, /^warning: .* is the only server of its group, and has no release/m);
-  assert.match(await requestApp(machine, node), /^ok/);
+  assert.match(await requestApp(machine, node), /"datacenter":"dc3"/);
 
   await machine.output("systemctl start app-job-report");
   await until(

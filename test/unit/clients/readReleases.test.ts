@@ -230,6 +230,17 @@ test("an unchanged archive is uploaded again if `build` or its file name gives t
   assert.notDeepEqual(await triggers("v2.zip", "make"), first);
 });
 
+test("a group's own database gives the release a new name, so that it is migrated there", async () => {
+  zip("site.zip", [["a", FILE, ""]]);
+  const names: string[] = [];
+  for (const database of [undefined, "app", "none", "blog", "shop"])
+    names.push((await read("site.zip", NOTHING_DEPLOYED, { database })).releases["app"]!.path);
+  assert.deepEqual(
+    names.map((name, _, all) => all.indexOf(name)),
+    [0, 0, 0, 3, 4],
+  );
+});
+
 test("a release with files of a Pulumi project is refused, unless they are excluded or already deployed", async () => {
   const project = [
     "Pulumi.yaml",

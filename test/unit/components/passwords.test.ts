@@ -20,7 +20,7 @@ describe("rotating the database password, the SSH client key and the host keys",
     assert.ok(found >= 0, name);
     return found;
   };
-  const tiers = { stores: { redis: {} }, database: { tls: "required" } };
+  const tiers = { stores: { redis: {} }, database: { tls: "required" }, appServers: { app: { database: "blog" } } };
   const planned = createPlan(
     specOf(dualStack({ ...tiers, secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } })),
   );
@@ -72,6 +72,12 @@ describe("rotating the database password, the SSH client key and the host keys",
     );
   });
 
+  test("former accounts are locked after every server is updated, and before the run completes", () => {
+    for (const { name } of resources.filter((each) => /-(config|password)$/.test(each.name)))
+      assert.ok(positionOf(name) < positionOf("database-accounts"), name);
+    assert.ok(positionOf("database-accounts") < positionOf("cluster-protection"));
+  });
+
   test("store servers change their passwords one at a time, because they may restart", () => {
     for (const step of ["passwords", "password"]) {
       const told = resources.map(({ name }) => name).filter((name) => new RegExp(`^redis-dc.-${step}\\b`).test(name));
@@ -97,13 +103,14 @@ describe("rotating the database password, the SSH client key and the host keys",
   });
 
   test("passwords are sent only as secrets", () => {
-    for (const [name, passwords] of [
-      ["database-passwords", `${old}\n${other}`],
-      ["database-password", other],
+    const [oldOfBlog, otherOfBlog] = [1, 2].map((version) => derived.databasePassword("blog_owner", version));
+    for (const [name, passwords, ofBlog] of [
+      ["database-passwords", `${old}\n${other}`, `${oldOfBlog!} ${otherOfBlog!}`],
+      ["database-password", other, otherOfBlog!],
     ] as const) {
       const { stdin, ...open } = resources[positionOf(name)]!.inputs;
       const { value } = stdin as { value: string };
-      assert.ok(value.startsWith(`passwords='${passwords}'\n#!/bin/sh\n`), name);
+      assert.ok(value.startsWith(`passwords='${passwords}'\ngroup_accounts='blog_owner ${ofBlog}'\n#!/bin/sh\n`), name);
       assert.doesNotMatch(JSON.stringify(open), new RegExp(`${old}|${other}`));
       assert.match(String(open["create"]), /^sudo -n timeout -k 10 90 sh -s -- app # version/);
     }

@@ -102,6 +102,8 @@ app_startup_files_changed() {
 
 app_server_post_push() {
     rm -f "$RESTART_REFUSAL"
+    # The rollback copies may hold the password of a database that the group no longer uses.
+    [ -e "$JOURNAL" ] || rm -rf "$STATE/previous"
     discard_release_build
     release_discard_download
     release_record_outcome

@@ -1,6 +1,7 @@
 import { RELEASE_TRANSFER_PORT } from "../../../config/spec";
 import type { DatabaseCluster } from "../../database/cluster";
 import { getDatabaseEngine } from "../../database/engines";
+import { findGroupAccount, type GroupAccount } from "../../database/users/groupAccounts";
 import type { PlannedAppServer } from "../../../plan/plan";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
@@ -67,18 +68,19 @@ export function renderAppEnvironment(app: PlannedAppServer, database: DatabaseCl
 LISTEN_PORT=${app.port}
 SERVER_NAME=${app.hostname}
 DATACENTER=${app.datacenter}
-${getAppRuntime(app).renderEnvironment?.(app) ?? ""}${database ? renderDatabaseVariables(database) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
+${getAppRuntime(app).renderEnvironment?.(app) ?? ""}${database ? renderDatabaseVariables(database, findGroupAccount(app)) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
 }
 
-function renderDatabaseVariables(cluster: DatabaseCluster): string {
+/** A group without an account still gets the address, at which `database.users` log in. */
+function renderDatabaseVariables(cluster: DatabaseCluster, account: GroupAccount | undefined): string {
   const { appEnvironment, deriveLoginName } = getDatabaseEngine(cluster);
   const all = {
     DATABASE_HOST: cluster.address,
     DATABASE_PORT: cluster.port,
     ...(cluster.readPort !== undefined && { DATABASE_READ_PORT: cluster.readPort }),
-    DATABASE_NAME: cluster.database,
+    ...(account && { DATABASE_NAME: account.database }),
     // If the engine derives the login name, that name is stored with the password instead.
-    ...(!deriveLoginName && { DATABASE_USER: cluster.user }),
+    ...(account && !deriveLoginName && { DATABASE_USER: account.user }),
     ...(isTlsLevelAtLeast(cluster, "used") && { DATABASE_CA_FILE }),
     ...appEnvironment,
   };

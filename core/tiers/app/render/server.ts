@@ -30,7 +30,8 @@ import { renderGracefulStopFiles } from "./gracefulStop";
 import { renderJobFiles } from "./jobs";
 import { renderWorkerUnits } from "./workers";
 import { renderRuntimeFiles, getAppRuntime } from "../runtimes";
-import { requireDatabaseCluster } from "../../database/cluster";
+import { type DatabaseCluster, requireDatabaseCluster } from "../../database/cluster";
+import { findGroupAccount } from "../../database/users/groupAccounts";
 import { getDatabaseEngine, type DatabaseCredentials, databaseCredentialsOf } from "../../database/engines";
 import { storePasswordVariables, type StorePasswords } from "../../store/render/files";
 import type { Secrets } from "../../../config/spec";
@@ -82,7 +83,7 @@ export function renderAppSecrets(
   node: PlannedAppServer,
   passwords: StorePasswords & Pick<Secrets, "environments"> & { database: string },
 ): ConfigFile[] {
-  const account = plan.database && databaseCredentialsOf(plan.database, passwords.database);
+  const account = plan.database && planCredentials(plan.database, node, passwords.database);
   const own = passwords.environments?.[node.group] ?? {};
   const provided = Object.entries(storePasswordVariables(node.uses, passwords)).filter(
     ([name]) => !Object.hasOwn(own, name),
@@ -93,20 +94,38 @@ export function renderAppSecrets(
   const stores = Object.fromEntries(provided.map(([name, value]) => [name, environment.get(name) ?? value]));
   return [
     ...renderAppServerSecretFiles(account, { ...own, ...stores }, node),
-    ...(node.connectionUrls && account ? [renderUrlTemplates(plan, node, account, passwords)] : []),
+    ...(node.connectionUrls && plan.database ? [renderUrlTemplates(plan, node, account, passwords)] : []),
   ];
+}
+
+/**
+ * Secrets are pushed before the other files, and restart the application. If the group names its database, they
+ * therefore repeat the names of the database and user, which must change together with the password.
+ */
+function planCredentials(
+  { engine }: DatabaseCluster,
+  node: PlannedAppServer,
+  password: string,
+): DatabaseCredentials | undefined {
+  const account = findGroupAccount(node);
+  return (
+    account && {
+      ...(node.database !== undefined && account),
+      ...databaseCredentialsOf({ ...account, engine }, password),
+    }
+  );
 }
 
 function renderUrlTemplates(
   plan: Plan,
   node: PlannedAppServer,
-  account: DatabaseCredentials,
+  account: DatabaseCredentials | undefined,
   passwords: StorePasswords,
 ): ConfigFile {
   const cluster = requireDatabaseCluster(plan);
   const caFile = isTlsLevelAtLeast(cluster, "used") ? DATABASE_CA_FILE : undefined;
   const templates = {
-    ...databaseUrlTemplates(node.runtime, { ...cluster, ...account, caFile }),
+    ...(account && databaseUrlTemplates(node.runtime, { ...cluster, ...account, caFile })),
     ...storeUrlTemplates(node.uses, (store) => passwords.storePassword(store, "clients")),
   };
   return secretFile(URL_TEMPLATES_FILE, renderEnvironmentVariables(Object.entries(templates)));
@@ -115,7 +134,7 @@ function renderUrlTemplates(
 /**
  * Renders an application server's secret files.
  *
- * @param account the database login; without one (an unmanaged database) the file is empty, but must exist because the
+ * @param account the database login; without one the file is empty, but must exist because the
  * units read it
  * @param environment the application's secret variables, by name
  */
@@ -125,10 +144,13 @@ export function renderAppServerSecretFiles(
   { readsPasswordFile }: Pick<PlannedAppServer, "readsPasswordFile"> = {},
 ): ConfigFile[] {
   const variables = Object.entries(environment);
-  const { user, password } = account ?? {};
+  const { database, user, password } = account ?? {};
   const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
   return [
-    secretFile(APP_DATABASE_CREDENTIALS_FILE, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
+    secretFile(
+      APP_DATABASE_CREDENTIALS_FILE,
+      line("DATABASE_NAME", database) + line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password),
+    ),
     ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderEnvironmentVariables(variables))] : []),
     ...(readsPasswordFile && password !== undefined
       ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]

@@ -66,7 +66,7 @@ $(sed -n 's/^</    in the backup/p; s/^>/    restored     /p' "$WORK/differences
 sql_sync_users() (
     [ -e "$USERS_SETTINGS" ] || exit 0
     user_pattern=$(sed -n "s/^READS_\([^=]*\)=.*[\" ]${DATABASE}[\" ].*/\1/p" "$USERS_SETTINGS" | paste -s -d '|')
-    users_reconcile "$ENGINE" " (readable|(reads|writes|changes) \w+) $DATABASE\$| login ($user_pattern)\$" >/dev/null
+    users_reconcile "$ENGINE" " (private|readable|(reads|writes|changes) \w+) $DATABASE\$| login ($user_pattern)\$" >/dev/null
 )
 
 # sql_sync_users_or_warn: a failure is only a warning, because the data is already fully restored.

@@ -27,7 +27,7 @@ export const DATABASE_ACCESS_SCHEMA_FIELDS = {
           }),
           reads: databaseListSchema().register(docs, {
             description: "A list of the databases that the user may read",
-            limits: "`app`, or names from `database.databases`",
+            limits: "`app`, a group's `database`, or names from `database.databases`",
           }),
           writes: databaseListSchema().register(docs, {
             description: "A list of the databases in which the user has all privileges",

@@ -48,11 +48,12 @@ galera_physical_start() {
     [ -z "$1" ] || galera_replay_logs_from "$1" $(read_backup_metadata binlog_info | cut -f 1,2 | sed 's/.*\.0*//')
 }
 
-# Also invalidates the application's password, because a backup taken during a password rotation has two valid passwords.
+# Also invalidates the applications' passwords, because a backup taken during a password rotation has two valid passwords.
 galera_physical_adopt() {
     local account database
     account="'$(galera_database_owner "$DEFAULT_DATABASE")'@'%'"
-    galera_admin_query "SELECT CONCAT('ALTER USER ', QUOTE(User), ' ACCOUNT LOCK;') FROM $MANAGED_USERS_SQL" >"$WORK/lockout" || return 1
+    galera_admin_query "SELECT CONCAT('ALTER USER ', QUOTE(User),
+        IF(User RLIKE '_owner\$', ' IDENTIFIED VIA mysql_native_password USING ''invalid''', ''), ' ACCOUNT LOCK;') FROM $MANAGED_USERS_SQL" >"$WORK/lockout" || return 1
     for database in $(users_setting DATABASES); do echo "CREATE ROLE IF NOT EXISTS ha_cluster_shut_$database;"; done >>"$WORK/lockout"
     galera_admin_query "$(cat "$WORK/lockout")
         CREATE USER IF NOT EXISTS $account;

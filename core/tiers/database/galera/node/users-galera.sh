@@ -25,6 +25,7 @@ galera_users_actual_state() (
         SELECT CONCAT('login ', User) FROM $MANAGED_USERS_SQL AND NOT $IS_LOCKED_SQL;
         SELECT CONCAT('database ', schema_name) FROM information_schema.schemata;
         SELECT CONCAT('readable ', schema_name) FROM information_schema.schemata;
+        SELECT CONCAT('private ', schema_name) FROM information_schema.schemata;
         SELECT CONCAT_WS(' ', IF($write_privileges RLIKE 'N', 'changes', 'writes'), $rights AND $write_privileges RLIKE 'Y';
         SELECT CONCAT_WS(' ', 'reads', $rights AND Select_priv = 'Y'"
 )

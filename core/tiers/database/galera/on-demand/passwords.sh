@@ -1,7 +1,7 @@
 #!/bin/sh
 # passwords.sh USER: makes the MariaDB account USER accept exactly the passwords in $passwords, one per line. The caller
 # prepends that variable and sends the script over SSH; it is never installed. The change is idempotent, replicates to
-# all nodes, and leaves existing connections open.
+# all nodes, and leaves existing connections open. $group_accounts has a line "USER PASSWORD…" for each further account.
 set -eu
 
 user=$1
@@ -26,11 +26,23 @@ print_auth_methods() {
     done
 }
 
-methods=$(print_auth_methods)
-output=$(printf '%s\n' "ALTER USER '$user'@'%' IDENTIFIED VIA $methods;" "SELECT 'done';" | sql 2>&1) || :
-if [ "$output" != 'done' ]; then
-    # Report only the error code, because the message may quote the passwords.
-    code=$(printf '%s\n' "$output" | sed -n 's/^ERROR \([0-9]*\).*/\1/p')
-    fail "Cannot change the passwords of database user $user (error ${code:-unknown}). Check that MariaDB is synced on this node (systemctl status mariadb), then run pulumi up again."
-fi
-echo "$user: the databases accept $(printf '%s\n' "$passwords" | grep -c .) password(s)"
+# Sets the passwords of $user to $passwords.
+set_passwords() {
+    local methods output code
+    methods=$(print_auth_methods)
+    output=$(printf '%s\n' "ALTER USER '$user'@'%' IDENTIFIED VIA $methods;" "SELECT 'done';" | sql 2>&1) || :
+    if [ "$output" != 'done' ]; then
+        # Report only the error code, because the message may quote the passwords.
+        code=$(printf '%s\n' "$output" | sed -n 's/^ERROR \([0-9]*\).*/\1/p')
+        fail "Cannot change the passwords of database user $user (error ${code:-unknown}). Check that MariaDB is synced on this node (systemctl status mariadb), then run pulumi up again."
+    fi
+    echo "$user: the databases accept $(printf '%s\n' "$passwords" | grep -c .) password(s)"
+}
+
+set_passwords
+printf '%s\n' "${group_accounts-}" | while read -r user passwords; do
+    # An account that this rollout adds gets its password from the push.
+    grep -qs "^WRITES_$user=" /etc/ha-cluster/database-users || continue
+    passwords=$(printf '%s' "$passwords" | tr ' ' '\n')
+    set_passwords
+done

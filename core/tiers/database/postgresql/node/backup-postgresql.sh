@@ -189,7 +189,8 @@ END
     [ -z "$icu" ] || options="$options LOCALE_PROVIDER icu ICU_LOCALE '$icu'"
     limit=-1
     [ "$1" != "$DATABASE" ] || limit=0
-    postgresql_admin_query "CREATE DATABASE \"$1\" OWNER $OWNER TEMPLATE template0 $options CONNECTION LIMIT $limit"
+    postgresql_admin_query "CREATE DATABASE \"$1\" OWNER $OWNER TEMPLATE template0 $options CONNECTION LIMIT $limit" || return 1
+    [ -n "$IN_SCRATCH" ] || ! users_include_group_account || postgresql_admin_query "$(pg_restrict_connections_sql "$1" "${DATABASE}_reader")"
 }
 
 postgresql_start_scratch_instance() {

@@ -21,8 +21,10 @@ postgresql_physical_prepare() {
 
 postgresql_physical_start() { if [ -n "$1" ]; then postgresql_replay_logs "$1"; else postgresql_recover_scratch_instance; fi; }
 
+# Also disables the logins of the groups' accounts, whose passwords may have been rotated since the backup.
 postgresql_physical_adopt() {
     postgresql_admin_query "ALTER DATABASE postgres SET ha_cluster.dataset_id = '$1';
+        SELECT format('ALTER ROLE %I NOLOGIN PASSWORD NULL', rolname) FROM pg_roles WHERE rolname ~ '_owner_[0-9a-f]{8}\$' \\gexec
         SELECT format('ALTER DATABASE %I CONNECTION LIMIT 0', datname) FROM pg_database
             WHERE datname = ANY (string_to_array('$(list_databases)', ' ')) AND datconnlimit <> -2 \\gexec" &&
         kill -INT "$(head -n 1 "$SCRATCH/data/postmaster.pid")" # SIGINT requests a clean, fast shutdown

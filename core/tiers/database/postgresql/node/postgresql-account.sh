@@ -1,5 +1,5 @@
 #!/bin/sh
-# Manages the application's PostgreSQL account. Source it after postgresql-ask.sh.
+# Manages the applications' PostgreSQL accounts. Source it after postgresql-ask.sh.
 #
 # A PostgreSQL role has one password, but two must work during a password rotation. The role that owns the data
 # therefore cannot log in. Instead, each password has its own login role, which acts as the owner.
@@ -7,8 +7,8 @@
 # Do not rename pg_login, pg_account_lacks or pg_accept: on-demand scripts also call them on servers of older releases.
 set -eu
 
-# pg_login PASSWORD: prints the name of the login role for PASSWORD. postgresql.ts derives the same name.
-pg_login() { echo "$(pg_fact DATABASE_USER)_$(printf '%s' "$1" | sha256sum | cut -c 1-8)"; }
+# pg_login PASSWORD [OWNER]: prints the name of the login role for PASSWORD. postgresql.ts derives the same name.
+pg_login() { echo "${2:-$(pg_fact DATABASE_USER)}_$(printf '%s' "$1" | sha256sum | cut -c 1-8)"; }
 
 # pg_account_lacks FILE: prints what is wrong with the login role for the password in FILE.
 # Prints nothing if the role is correct, or if no primary answers.
@@ -27,11 +27,11 @@ pg_account_lacks() {
     fi
 }
 
-# pg_accept also|alone: enables the passwords on standard input, one per line. "alone" disables all other passwords.
+# pg_accept also|alone [OWNER]: enables the passwords on standard input, one per line. "alone" disables all other passwords.
 # The passwords never appear on a command line or in a log.
 pg_accept() {
     local owner database statements primary answer
-    owner=$(pg_fact DATABASE_USER) database=$(pg_fact DATABASE)
+    owner=${2:-$(pg_fact DATABASE_USER)} database=$(pg_fact DATABASE)
     statements=$(pg_account_sql "$1")
     primary=$(wait_for 30 patroni_find_node primary) || fail "Cannot set the database passwords: PostgreSQL has no primary. Run: ha-cluster verify"
     # Report only the SQLSTATE, because the full error may quote a statement that contains a password.
@@ -47,13 +47,13 @@ SET log_statement = none; SET log_min_error_statement = panic; SET log_min_durat
 -- A newly bootstrapped primary has no standby to wait for.
 SELECT set_config('synchronous_commit', 'local', false) WHERE NOT EXISTS (SELECT FROM pg_stat_replication);
 SELECT 'CREATE ROLE $owner' WHERE to_regrole('$owner') IS NULL \\gexec
-SELECT 'CREATE DATABASE $database OWNER $owner' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = '$database') \\gexec
+SELECT 'CREATE DATABASE $database OWNER $(pg_fact DATABASE_USER)' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = '$database') \\gexec
 BEGIN;
 SQL
     logins="''"
     while read -r password; do
         case $password in '' | *[!A-Za-z0-9]*) fail "Invalid database password: it must consist of letters and digits." ;; esac
-        login=$(pg_login "$password")
+        login=$(pg_login "$password" "$owner")
         logins="$logins, '$login'"
         cat <<SQL
 SELECT 'CREATE ROLE $login' WHERE to_regrole('$login') IS NULL \\gexec

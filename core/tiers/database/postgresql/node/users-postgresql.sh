@@ -2,10 +2,12 @@
 # The user management hooks for PostgreSQL. Sourced by database-users.sh.
 #
 # Users own no objects, so they can be added and removed freely. A user with write access acts as the database's owner
-# role, and a user with read access is a member of DB_reader.
+# role, and a user with read access is a member of DB_reader. A group's account is the owner role itself, which logs in
+# through the roles of postgresql-account.sh.
 set -eu
 
 . "$HERE/postgresql-ask.sh"
+. "$HERE/postgresql-account.sh"
 
 PG_ROLE_MEMBERS_SQL='pg_auth_members JOIN pg_roles u ON u.oid = member JOIN pg_roles r ON r.oid = roleid'
 
@@ -33,6 +35,9 @@ postgresql_users_actual_state() (
     actual=$(pg_run_user_admin_sql "SELECT 'database', datname FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = $name AND datconnlimit <> -2;
         SELECT 'user', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users';
         SELECT 'login', u.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND u.rolcanlogin;
+        SELECT DISTINCT 'login', r.rolname FROM $PG_ROLE_MEMBERS_SQL WHERE u.rolcanlogin AND u.rolname ~ '_owner_[0-9a-f]{8}\$' AND r.rolname = left(u.rolname, -9);
+        SELECT 'writes', rolname, $name FROM pg_roles r WHERE rolname ~ '_owner\$';
+        SELECT 'private', datname FROM pg_database WHERE NOT has_database_privilege('public', oid, 'CONNECT');
         SELECT CASE WHEN EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
                 WHERE setrole = u.oid AND datname = $name AND 'role=' || r.rolname = ANY (setconfig)) THEN 'writes' ELSE 'changes' END,
             u.rolname, $name FROM $PG_ROLE_MEMBERS_SQL WHERE $name IS NOT NULL;
@@ -43,13 +48,24 @@ postgresql_users_actual_state() (
 SELECT DISTINCT $$readable \1$$ FROM pg_default_acl, aclexplode(defaclacl) WHERE grantee = to_regrole($$\1_reader$$);/p')"
 )
 
-postgresql_users_has_password() { ! pg_rejects_password "$(patroni_find_node primary)" "$1" "$2"; }
+postgresql_users_has_password() {
+    case $1 in *_owner) set -- "$(pg_login "$2" "$1")" "$2" ;; esac
+    ! pg_rejects_password "$(patroni_find_node primary)" "$1" "$2"
+}
 
 postgresql_users_add() {
+    case "$1 $2" in
+    "writes "*_owner) return 0 ;;
+    "password "*_owner | "login "*_owner)
+        users_password "$2" | pg_accept also "$2"
+        return
+        ;;
+    esac
     case $1 in
     database) pg_run_user_admin_sql "$(pg_create_role_sql "$2_owner")
         CREATE DATABASE \"$2\" OWNER $2_owner TEMPLATE template0;" ;;
     readable) pg_run_user_admin_sql "$(pg_grant_read_sql "$(pg_owner_role_name "$2")" "$2_reader")" "$2" ;;
+    private) pg_run_user_admin_sql "$(pg_restrict_connections_sql "$2" "$2_reader")" ;;
     user) pg_run_user_admin_sql "$(pg_create_role_sql ha_cluster_users && pg_create_role_sql "$2")
         GRANT ha_cluster_users TO \"$2\";" ;;
     password) pg_run_user_admin_sql "ALTER ROLE \"$2\" PASSWORD '$(users_password "$2")';" ;;
@@ -80,9 +96,22 @@ COMMIT;
 SQL
 }
 
+# pg_restrict_connections_sql DB READER: prints SQL that keeps out the accounts of other databases, which could otherwise
+# read DB's catalog and call its functions. Roles that were created manually keep their access.
+pg_restrict_connections_sql() {
+    cat <<SQL
+BEGIN;
+SELECT format('GRANT CONNECT, TEMPORARY ON DATABASE "$1" TO %I', rolname) FROM pg_roles role WHERE rolname = '$2'
+    OR (rolcanlogin AND NOT rolsuper AND rolname !~ '^(replicator|ha_cluster.*|($(pg_fact DATABASE_USER)|.*_owner)_[0-9a-f]{8})\$'
+        AND NOT EXISTS (SELECT FROM $PG_ROLE_MEMBERS_SQL WHERE member = role.oid AND r.rolname = 'ha_cluster_users')) \\gexec
+REVOKE ALL ON DATABASE "$1" FROM PUBLIC;
+COMMIT;
+SQL
+}
+
 postgresql_users_remove() {
     case $1 in
-    login) pg_run_user_admin_sql "ALTER ROLE \"$2\" NOLOGIN;" ;;
+    login) if [ "${2%_owner}" = "$2" ]; then pg_run_user_admin_sql "ALTER ROLE \"$2\" NOLOGIN;"; else pg_accept alone "$2" </dev/null; fi ;;
     reads) pg_run_user_admin_sql "REVOKE \"$3_reader\" FROM \"$2\";" ;;
     *) pg_run_user_admin_sql "SELECT 'ALTER ROLE \"$2\" IN DATABASE \"$3\" RESET role' FROM pg_database WHERE datname = '$3' \\gexec
         REVOKE \"$(pg_owner_role_name "$3")\" FROM \"$2\";" ;;

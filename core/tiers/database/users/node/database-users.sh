@@ -4,12 +4,16 @@
 # The desired and the actual state are lists of these lines. A push applies the difference, and `verify` reports it.
 #   database DB       the database exists
 #   readable DB       its readers have access to its current and future objects
+#   private DB        only its own users can connect to it
 #   user USER         the user is managed: it is or was in the stack file
 #   password USER     the user has the password from the stack file
 #   reads USER DB     the user has read access
 #   writes USER DB    the user has write access, which includes read access
 #   changes USER DB   the user has only some of the write privileges, which is never desired
 #   login USER        the user can log in
+#
+# The user DB_owner is the account of the application groups that have `database: DB`. Its password is derived, and
+# on-demand/passwords.sh rotates it.
 #
 # users-ENGINE.sh defines these hooks, as functions named ENGINE_users_HOOK:
 #   actual_state                 prints the lines that are true, except for passwords. Returns 1 if the query fails
@@ -32,6 +36,8 @@ users_setting() { [ ! -e $USERS_SETTINGS ] || setting $USERS_SETTINGS "$1"; }
 
 users_password() { setting $USERS_SECRET "PASSWORD_$1"; }
 
+users_include_group_account() { grep -qs '^WRITES_[a-z0-9_]*_owner=' $USERS_SETTINGS; }
+
 # passwords_match_user_list: whether the installed passwords belong to the installed user list. They arrive in separate
 # pushes. Applying them in between would revert the cluster-wide changes that the previous node made.
 passwords_match_user_list() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_setting LIST)" ]; }
@@ -39,6 +45,8 @@ passwords_match_user_list() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET
 # users_desired_state ENGINE: prints the databases, users and privileges that the stack file declares, one per line.
 users_desired_state() (
     for name in $(users_setting DATABASES); do echo "database $name"; done
+    ! users_include_group_account ||
+        for name in $(setting "/etc/ha-cluster/$1" DATABASE) $(users_setting DATABASES); do echo "private $name"; done
     for user in $(users_setting USERS); do
         echo "user $user"
         ! passwords_match_user_list || echo "password $user"
@@ -54,6 +62,7 @@ users_desired_state() (
 
 # users_pending_changes ENGINE: prints "add LINE" entries before "remove LINE" entries, so that a failure midway leaves
 # no user without access. A user removed from the stack file keeps its privileges, which its views and triggers need.
+# A group's former account is left to lock-former-accounts.sh.
 users_pending_changes() (
     actual=$("$1_users_actual_state") || exit 1
     {
@@ -67,6 +76,7 @@ users_pending_changes() (
         $1 == "wanted" { if (!(line in wanted)) order[++count] = line; wanted[line]; next }
         { actual[line] }
         $2 == "changes" && ("writes " $3 " " $4) in wanted { next }
+        $3 ~ /_owner$/ && !(("user " $3) in wanted) { next }
         !(line in wanted) && ($2 == "login" || (NF == 4 && ("user " $3) in wanted)) { removals = removals "remove " line "\n" }
         END { for (i = 1; i <= count; i++) if (!(order[i] in actual)) print "add " order[i]; printf "%s", removals }'
 )
@@ -75,6 +85,7 @@ users_pending_changes() (
 users_describe_drift() {
     sed -E 's/^add (database|user) (.*)/\1 \2 is missing or was created manually/
         s/^add readable (.*)/\1 is not accessible to its read-only users/
+        s/^add private (.*)/\1 accepts connections from the accounts of other groups/
         s/^add password (.*)/\1 has a different password/
         s/^add login (.*)/\1 is locked/
         s/^remove login (.*)/\1 can log in but should be locked/

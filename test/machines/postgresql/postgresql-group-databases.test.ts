@@ -1,0 +1,3 @@
+import { registerGroupDatabaseTests } from "../backups/registerGroupDatabaseTests";
+
+registerGroupDatabaseTests("postgresql");
