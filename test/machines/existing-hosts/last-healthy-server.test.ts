@@ -138,3 +138,14 @@ test("an unhealthy server is repaired first, and so is a group without a healthy
     await run("ok", ...UP);
   }
 });
+
+test("restart begins with a drained server, and restarts the last healthy one only with --force", async () => {
+  await run("ok", ...HA_CLUSTER, "server", "drain", second.name);
+  const [firstPid, secondPid] = [await readAppPid(first), await readAppPid(second)];
+  assert.match(await run("failed", ...HA_CLUSTER, "restart"), new RegExp(`${first.name} is the last healthy server`));
+  assert.equal(await readAppPid(first), firstPid);
+  assert.notEqual(await readAppPid(second), secondPid);
+  await run("ok", ...HA_CLUSTER, "restart", "--server", first.name, "--force");
+  assert.notEqual(await readAppPid(first), firstPid);
+  assert.match(await run("ok", ...HA_CLUSTER, "history"), /restart/);
+});
