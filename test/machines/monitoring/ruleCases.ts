@@ -215,6 +215,8 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     { server: "db2", proxy: "database.readers" },
     "db2 fails the health check of database.readers",
   ],
+  ["WorkerCrashing", 8, { worker_crashing: "1" }, JOB, "The worker mail of app is in a crash loop on 1 of its servers"],
+  ["WorkerNotRunning", 8, { worker_started: "0" }, JOB, "No server of app runs the worker mail"],
   [
     "GatewayUnreachable",
     5,
@@ -266,8 +268,6 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
   ["BackupStale", 123, { backup_due: "0" }, DATABASE, "The backup of database is more than two hours overdue"],
   ["RecoveryGap", 23, { "recovery_gap.*db1": "1" }, DATABASE, "Point-in-time recovery of database has a gap"],
   ["TestRestoreFailed", 4, { "restore_failed.*db1": "100" }, DATABASE, "The test restore of database failed"],
-  ["WorkerCrashing", 8, { worker_crashing: "1" }, JOB, "The worker mail of app is in a crash loop on 1 of its servers"],
-  ["WorkerNotRunning", 8, { worker_started: "0" }, JOB, "No server of app runs the worker mail"],
   ["JobFailed", 5, { job_failed: "120+60" }, JOB, "The last run of the job mail failed"],
   ["JobMissed", 16, { job_due: "120" }, JOB, "No server of app has started the job mail, which was due 14m 0s ago"],
   [
