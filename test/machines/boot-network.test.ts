@@ -64,6 +64,14 @@ const readEth0Addresses = (): Promise<string> => lb1.output("ip -o -4 addr show 
 const readNetworkdStatus = async (): Promise<string> =>
   (await lb1.run("systemctl is-active systemd-networkd; systemctl is-enabled systemd-networkd")).stdout;
 
+/** Waits for the address and the name server. The other output explains a timeout. */
+const waitForDhcpLease = () =>
+  until(
+    "an address and a name server by DHCP",
+    () => lb1.run("ip -o -4 addr show eth0; tail -n 2 /run/systemd/resolve/resolv.conf; networkctl status -n 12 eth0"),
+    ({ stdout }) => stdout.includes(`${ADDRESS}/27`) && stdout.includes(`nameserver ${PROVIDER}`),
+  );
+
 before(async () => {
   site = Site.open();
   const [provider, machine] = await Promise.all([
@@ -80,7 +88,7 @@ before(async () => {
     ({ code }) => code === 0,
   );
   await lb1.output(DEBIAN_CLOUD_NETWORK_SETUP);
-  await until("an address by DHCP", readEth0Addresses, (text) => text.includes(`${ADDRESS}/27`));
+  await waitForDhcpLease();
   assertDone(await lb1.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(lb1, "www"))));
 });
 after(() => site.close());
@@ -96,7 +104,7 @@ test("a failed first push hands the network back to systemd-networkd", async () 
   await lb1.output("systemctl stop squatter");
   assert.equal(await readNetworkdStatus(), "active\nenabled\n");
   assert.equal(await lb1.output("readlink /etc/resolv.conf"), "../run/systemd/resolve/stub-resolv.conf");
-  await until("an address by DHCP", readEth0Addresses, (text) => text.includes(`${ADDRESS}/27`));
+  await waitForDhcpLease();
   await lb1.output(`ip addr del ${wide} dev eth1`);
 });
 
