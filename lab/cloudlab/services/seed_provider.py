@@ -9,6 +9,9 @@ from .. import settings
 from . import config
 from .rest import Api
 
+# While a test in test/machines runs, the host has no route to 203.0.113.32/27.
+LAST_FLOATING_IP = "203.0.113.31"
+
 
 def create_public_network(neutron: Api, member_project_id: str) -> None:
     network = neutron.ensure("/networks", "network", settings.PUBLIC_NETWORK,
@@ -18,9 +21,12 @@ def create_public_network(neutron: Api, member_project_id: str) -> None:
         neutron.call("PUT", f"/rbac-policies/{policy['id']}",
                      json={"rbac_policy": {"target_tenant": member_project_id}})
     for subnet in settings.MEMBER_PROJECT.subnets:
-        pool = {"start": str(ip_address(subnet.gateway) + 1), "end": str(ip_address(subnet.client) - 1)}
-        neutron.ensure("/subnets", "subnet", subnet.name, network_id=network["id"], ip_version=subnet.version,
-                       cidr=subnet.cidr, gateway_ip=subnet.gateway, enable_dhcp=False, allocation_pools=[pool])
+        last = LAST_FLOATING_IP if subnet.version == 4 else str(ip_address(subnet.client) - 1)
+        pools = [{"start": str(ip_address(subnet.gateway) + 1), "end": last}]
+        found = neutron.ensure("/subnets", "subnet", subnet.name, network_id=network["id"], ip_version=subnet.version,
+                               cidr=subnet.cidr, gateway_ip=subnet.gateway, enable_dhcp=False, allocation_pools=pools)
+        if found["allocation_pools"] != pools:
+            neutron.call("PUT", f"/subnets/{found['id']}", json={"subnet": {"allocation_pools": pools}})
 
 
 def main() -> None:

@@ -10,7 +10,10 @@ import { runIgnoringFailure, runSyncOrThrow } from "./shell";
 const SITES_DIRECTORY = "/var/tmp";
 const PREFIX = "ha-cluster-node-test-";
 
-/** The documentation ranges (RFC 5737, RFC 3849) that test machines use. Their traffic must not leave the host. */
+/**
+ * The documentation ranges (RFC 5737, RFC 3849) that test machines use. Their traffic must not leave the host. The lab
+ * allocates no floating IP in them.
+ */
 const TEST_RANGES = ["198.51.100.192/26", "203.0.113.32/27"];
 
 /** An unassigned protocol number (ip-route(8)) that tags the sites' routes. The last site to close removes them. */
