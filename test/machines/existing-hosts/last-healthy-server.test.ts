@@ -14,6 +14,7 @@ import { temporaryFolder } from "../../support/folder";
 import { writeRelease } from "../../support/sampleReleases";
 import { startProcess } from "../../support/startProcess";
 import { HA_CLUSTER } from "../harness/deploySite";
+import { HOST_RELEASE } from "../harness/image";
 import { ExternalClient } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
 import { runSyncOrThrow } from "../harness/shell";
@@ -21,7 +22,7 @@ import { Site } from "../harness/site";
 
 // Runs the real `pulumi up` against a group of two servers, of which one or both are out of rotation.
 
-const site = Site.open();
+const site = Site.open({ image: HOST_RELEASE });
 const client = ExternalClient.create(site);
 const folder = temporaryFolder();
 const [keyFile, configFile] = [join(folder.path, "key"), join(folder.path, "Pulumi.acme.yaml")];
@@ -68,7 +69,7 @@ async function bootHost(hostname: string, internal: string, ipv4?: string): Prom
     mkdir -p /root/.ssh; echo '${readFileSync(`${keyFile}.pub`, "utf8")}' >/root/.ssh/authorized_keys
     ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl start ssh
     cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub`);
-  return { internal, user: "root", hostKey, ...(ipv4 && { hostname, release: "debian-12", external: { ipv4 } }) };
+  return { internal, user: "root", hostKey, release: HOST_RELEASE, ...(ipv4 && { hostname, external: { ipv4 } }) };
 }
 
 before(async () => {
