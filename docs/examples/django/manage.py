@@ -1,5 +1,6 @@
+import os
+
 from django.core.management import execute_from_command_line
 
-import mysite  # noqa: F401 (it selects the settings)
-
+os.environ.setdefault("DJANGO_SETTINGS_MODULE", "mysite.settings")
 execute_from_command_line()
