@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { ROOT } from "../clients/lab/paths";
 import { AREAS } from "./areas";
 import { removeLeftovers } from "./cloud/harness/leftovers";
-import { ciSuite, defaultSuite, integrationSuite, longSuite, unitSuite } from "./suites";
+import { ciSuite, defaultSuite, integrationSuite, longSuite, selectableSuite, unitSuite } from "./suites";
 import { SavedResults } from "./support/runner/results";
 import { filterSuite, listParts, runSuite, type Suite } from "./support/runner/runSuite";
 import { formatResult, formatSummary } from "./support/runner/summary";
@@ -36,7 +36,8 @@ async function main(): Promise<number> {
     if (values.unit) return unitSuite();
     if (values.integration) return integrationSuite();
     if (values.long) return longSuite();
-    return values.ci || names.length > 0 ? ciSuite() : defaultSuite();
+    if (names.length > 0) return selectableSuite();
+    return values.ci ? ciSuite() : defaultSuite();
   };
   const isArea = (name: string): boolean => values.long === true && Object.hasOwn(AREAS, name);
   const matches = (part: string, name: string): boolean =>

@@ -80,8 +80,8 @@ export function unitSuite(): Suite {
   return [[{ parts: [LINT, ...unitParts()], concurrency: 2 }]];
 }
 
-/** `npm test`: the unit suite, real daemons, and one cluster that is built, given IPv6 and failed over. */
-export function defaultSuite(): Suite {
+/** The unit suite, the linters and real daemons. */
+function firstStage(): PartQueue[] {
   const linters = [
     LINT,
     checkPart("shell lint", "test/shellcheck.sh"),
@@ -91,14 +91,23 @@ export function defaultSuite(): Suite {
   const units = unitParts();
   const hasNoDeadlines = ({ name, count }: SuitePart): boolean => name === "unit: pure" || count === "exit";
   return [
-    [
-      inBackground(units.filter(hasNoDeadlines)),
-      inBackground(linters),
-      { parts: units.filter((part) => !hasNoDeadlines(part)), concurrency: 2 },
-      { parts: fileParts("daemons: ", "daemons"), concurrency: 2 },
-    ],
-    [{ parts: [clusterPart("build"), clusterPart("ipv6-rollout", "build"), clusterPart("failover", "build")] }],
+    inBackground(units.filter(hasNoDeadlines)),
+    inBackground(linters),
+    { parts: units.filter((part) => !hasNoDeadlines(part)), concurrency: 2 },
+    { parts: fileParts("daemons: ", "daemons"), concurrency: 2 },
   ];
+}
+
+/** @param build the file that builds an IPv4 cluster for the other files */
+function clusterStage(build: string, ...names: string[]): PartQueue[] {
+  return [{ parts: [clusterPart(build), ...names.map((name) => clusterPart(name, build))] }];
+}
+
+const BASIC_CLUSTER_TESTS = ["ipv4-cluster", "ipv6-rollout", "failover"];
+
+/** `npm test`: the unit suite, real daemons, and one cluster that is built, given IPv6 and failed over. */
+export function defaultSuite(): Suite {
+  return [firstStage(), clusterStage("build", ...BASIC_CLUSTER_TESTS)];
 }
 
 /** The slowest machine tests, slowest last. They start first, so that a stage doesn't end with one running alone. */
@@ -113,9 +122,9 @@ function machineParts(prefix: string, folder: string): SuitePart[] {
   return fileParts(prefix, folder).sort((a, b) => rank(b) - rank(a));
 }
 
-/** @param build the file that has built a dual-stack cluster */
-function integrationStages(build: string): Suite {
-  const onCluster = (...names: string[]): SuitePart[] => names.map((name) => clusterPart(name, build));
+/** Needs the cluster of `upgrade`, after its IPv6 rollout. */
+function integrationStages(): Suite {
+  const onCluster = (...names: string[]): SuitePart[] => names.map((name) => clusterPart(name, "upgrade"));
   const unassigned = new Set(machineParts("machines: ", "machines"));
   const takeMachines = (...names: string[]): SuitePart[] =>
     [...unassigned].filter((part) => names.includes(part.name.replace("machines: ", "")) && unassigned.delete(part));
@@ -137,9 +146,9 @@ function integrationStages(build: string): Suite {
     ],
     // The handover test raises its CPU priority, which would cause timeouts in tests beside it.
     [{ parts: takeMachines("handover") }],
-    [{ parts: [clusterPart("upgrade")] }],
+    [{ parts: [clusterPart("routed")] }],
     // `destroy` mostly waits for the OpenStack provider's fixed delays.
-    [{ parts: [clusterPart("destroy", "upgrade")] }, { parts: [...unassigned], concurrency: 4 }],
+    [{ parts: [clusterPart("destroy", "routed")] }, { parts: [...unassigned], concurrency: 4 }],
     // These slow each other down, and use longer timers than the other machine tests for that reason.
     [{ parts: fileParts("machines: engines/", "machines/engines"), concurrency: 3 }],
   ];
@@ -147,12 +156,17 @@ function integrationStages(build: string): Suite {
 
 /** `npm run test:integration`: operations on a running cluster, the server scripts on real machines, and the toolchain. */
 export function integrationSuite(): Suite {
-  return [[{ parts: [clusterPart("dual-stack")] }], ...integrationStages("dual-stack")];
+  return [clusterStage("upgrade", "ipv6-rollout"), ...integrationStages()];
 }
 
-/** `.ci/run`: the integration tests continue on the cluster of `npm test`. */
+/** `.ci/run`: both suites, with the upgraded cluster in place of the one that `npm test` builds. */
 export function ciSuite(): Suite {
-  return [...defaultSuite(), ...integrationStages("build")];
+  return [firstStage(), clusterStage("upgrade", ...BASIC_CLUSTER_TESTS), ...integrationStages()];
+}
+
+/** The parts of all three suites, for running some of them by name. */
+export function selectableSuite(): Suite {
+  return [firstStage(), clusterStage("build"), ...ciSuite().slice(1)];
 }
 
 function longToolParts(): SuitePart[] {

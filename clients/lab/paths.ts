@@ -2,7 +2,8 @@ import { join } from "node:path";
 
 export const ROOT = join(__dirname, "..", "..");
 
-const LAB_STATE_FOLDER = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
+/** `lab.sh down --wipe` deletes this folder. */
+export const LAB_STATE_FOLDER = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
 
 /** The cloud-init vendor data that Nova gives to each new lab server. */
 export const LAB_VENDOR_DATA = join(LAB_STATE_FOLDER, "vendor-data.json");

@@ -1,3 +1,15 @@
-import { testDestroy } from "./upgrades/testDestroy";
+import "../../harness/isolateEnvironment";
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readInventory } from "../../operations/recover/inventory";
+import { readStateResources } from "./harness/deployedResources";
+import { routedProject } from "./harness/memberProject";
 
-testDestroy();
+test("`destroy` leaves nothing of the routed cluster in the state or in the cloud", async (t) => {
+  const { stack, session } = await routedProject.open();
+  t.after(() => routedProject.close());
+  assert.match(await stack.destroy(), /compute:Instance \S+ deleted/);
+  assert.deepEqual([...(await readStateResources(stack)).keys()], []);
+  assert.doesNotMatch(JSON.stringify(await readInventory(session)), new RegExp(`"${routedProject.name}-`));
+  assert.deepEqual(await session.read("network", "v2.0/floatingips"), { floatingips: [] });
+});

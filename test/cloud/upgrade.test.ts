@@ -1,3 +1,7 @@
+import { after } from "node:test";
+import { deleteBackupHost } from "./harness/backupHost";
 import { testUpgradeFrom } from "./upgrades/testUpgradeFrom";
 
-testUpgradeFrom("a8e81376");
+// The tests that follow continue on this cluster. Their first `pulumi up` adds IPv6 and turns backups off.
+testUpgradeFrom("a8e81376", { families: ["ipv4"] });
+after(() => deleteBackupHost());

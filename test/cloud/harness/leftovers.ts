@@ -1,9 +1,14 @@
-import { rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { getLabStackStateFolder } from "../../../clients/lab/paths";
+import { routedProject } from "./memberProject";
 import { lab, STACK_NAME } from "./support";
 
-/** Deletes the test project's resources and stack state, so that leftovers of a killed run cannot block the next. */
+/** Deletes the test clusters and their stack state, so that leftovers of a killed run cannot block the next. */
 export async function removeLeftovers(): Promise<void> {
+  if (existsSync(routedProject.folder)) {
+    await routedProject.open();
+    await routedProject.close();
+  }
   await lab.deleteResources();
   rmSync(getLabStackStateFolder(STACK_NAME), { recursive: true, force: true });
 }

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { exec, execOrThrow, type ExecResult } from "../../../clients/exec";
 import { Lab, LAB_SCRIPT } from "../../../clients/lab/lab";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
+import { LAB_PASSPHRASE, LAB_STATE_FOLDER, ROOT } from "../../../clients/lab/paths";
 import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session";
 import { Stack } from "../../../clients/pulumi/stack";
 import { temporaryFolder } from "../../support/folder";
@@ -16,27 +16,33 @@ export const COMMAND_OPTIONS = { timeout: 1_800_000 };
 export class MemberProject {
   readonly lab = new Lab("member");
   readonly configFile: string;
-  private readonly folder = temporaryFolder();
+  /** Exists if {@link open} turned provider mode on. */
+  private readonly modeMarker: string;
   private stack!: Stack;
-  private wasInProviderMode = true;
 
-  constructor(private readonly name: string) {
-    this.configFile = join(this.folder.path, `Pulumi.${name}.yaml`);
+  /** @param folder holds the stack file and the state, with which a later test file can continue */
+  constructor(
+    readonly name: string,
+    readonly folder = temporaryFolder().path,
+  ) {
+    this.configFile = join(folder, `Pulumi.${name}.yaml`);
+    this.modeMarker = join(folder, "started-provider-mode");
   }
 
   /** Starts the lab in provider mode. With `qemuImage`, also builds that image and enables QEMU servers. */
   async open(qemuImage?: string): Promise<{ stack: Stack; session: CloudSession }> {
-    this.wasInProviderMode = (await exec(LAB_SCRIPT, ["env", "member"])).code === 0;
+    const state = join(this.folder, "state");
+    mkdirSync(state, { recursive: true, mode: 0o700 });
+    const wasInProviderMode = (await exec(LAB_SCRIPT, ["env", "member"])).code === 0;
+    if (!wasInProviderMode) writeFileSync(this.modeMarker, "");
     if (qemuImage) {
       // A running lab can make the Debian mirror unreachable.
-      if (!this.wasInProviderMode) await runLabCommand("down");
+      if (!wasInProviderMode) await runLabCommand("down");
       await runLabCommand("image", qemuImage);
     }
     await runLabCommand("up", "--provider", ...(qemuImage ? ["--qemu"] : []));
     const environment = { ...(await this.lab.environment()), ...(qemuImage && { HA_CLUSTER_SSH_TIMEOUT: "180" }) };
     const { name, configFile } = this;
-    const state = join(this.folder.path, "state");
-    mkdirSync(state);
     this.stack = await Stack.openExisting({ name, configFile, state, passphrase: LAB_PASSPHRASE, environment });
     const session = await CloudSession.open(resolveCloudAccess({ cloud: "lab-member" }, environment));
     return { stack: this.stack, session };
@@ -44,12 +50,15 @@ export class MemberProject {
 
   /** Destroys the stack, and returns the lab to its previous mode. */
   async close(): Promise<void> {
+    const leavesProviderMode = existsSync(this.modeMarker);
     try {
+      // A killed test run leaves the state locked.
+      await this.stack.pulumi(["cancel", "--yes", "--stack", this.name]);
       await this.stack.pulumi(["state", "unprotect", "--all", "--yes", "--stack", this.name]);
       await this.stack.destroy();
-      this.folder.remove();
     } finally {
-      if (!this.wasInProviderMode) {
+      rmSync(this.folder, { recursive: true, force: true });
+      if (leavesProviderMode) {
         await runLabCommand("down");
         await this.lab.up();
       }
@@ -66,7 +75,7 @@ export class MemberProject {
   /** Runs an `ha-cluster` command that may fail. */
   tryCli(command: string, ...args: string[]): Promise<ExecResult> {
     const selection = ["--stack", this.name, ...(command === "init" ? [] : ["--config-file", this.configFile])];
-    const options = { ...COMMAND_OPTIONS, cwd: this.folder.path, env: this.stack.env };
+    const options = { ...COMMAND_OPTIONS, cwd: this.folder, env: this.stack.env };
     return exec(join(ROOT, "cli", "bin.js"), [command, ...selection, ...args], options);
   }
 
@@ -83,6 +92,9 @@ export class MemberProject {
     await this.stack.runOrThrow(["stack", "import", "--stack", this.name], { input });
   }
 }
+
+/** The routed cluster that CI builds in one test file and destroys in another. */
+export const routedProject = new MemberProject("acme", join(LAB_STATE_FOLDER, "routed-stack"));
 
 function runLabCommand(...args: string[]): Promise<string> {
   return execOrThrow(LAB_SCRIPT, args, COMMAND_OPTIONS);

@@ -17,7 +17,7 @@ const PER_SECOND = Math.min(5, LOAD.perSecond / 2);
 const DEFAULT_LOAD = { perSecond: PER_SECOND, totalPerSecond: 3 * PER_SECOND };
 
 /**
- * Runs a change under continuous HTTP and HTTPS requests over IPv4 and IPv6, and asserts that none fails.
+ * Runs a change under continuous HTTP and HTTPS requests, by default over IPv4 and IPv6, and asserts that none fails.
  *
  * @param options.path the request path. With `/`, each request writes a row and reads it back. Default: `/healthz`.
  * @param options.of the cluster before the change. Default: the shared test cluster.
@@ -30,7 +30,7 @@ export async function withoutFailedRequests(
     of = cluster,
     ...load
   }: { path?: string; of?: LabCluster } & Partial<
-    Pick<RolloutTrafficOptions, "perSecond" | "totalPerSecond" | "targets">
+    Pick<RolloutTrafficOptions, "families" | "perSecond" | "totalPerSecond" | "targets">
   > = {},
 ): Promise<MeasuredRollout> {
   const folder = temporaryFolder();

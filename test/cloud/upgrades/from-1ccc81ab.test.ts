@@ -4,4 +4,4 @@ import { testUpgradeFrom } from "./testUpgradeFrom";
 
 after(() => removeLeftovers());
 
-testUpgradeFrom("1ccc81ab", /database scripts: 3 of 3 servers .* nothing restarts/);
+testUpgradeFrom("1ccc81ab", { summary: /database scripts: 3 of 3 servers .* nothing restarts/ });

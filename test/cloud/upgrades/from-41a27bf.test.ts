@@ -1,12 +1,9 @@
 import { after } from "node:test";
 import { removeLeftovers } from "../harness/leftovers";
-import { testDestroy } from "./testDestroy";
 import { testUpgradeFrom } from "./testUpgradeFrom";
 
 after(() => removeLeftovers());
 
-testUpgradeFrom(
-  "41a27bf",
-  /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/,
-);
-testDestroy({ hasBackupHost: false });
+testUpgradeFrom("41a27bf", {
+  summary: /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/,
+});

@@ -4,4 +4,4 @@ import { testUpgradeFrom } from "./testUpgradeFrom";
 
 after(() => removeLeftovers());
 
-testUpgradeFrom("65dddb98", /scripts: 3 of 3 servers .* nothing restarts/);
+testUpgradeFrom("65dddb98", { summary: /scripts: 3 of 3 servers .* nothing restarts/ });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, test } from "node:test";
 import { encryptStackSecret } from "../../../harness/certificate";
+import type { IpFamily } from "../../../harness/cluster";
 import { requestFromClient } from "../../../harness/http";
 import type { StackFile } from "../../../harness/stackFile";
 import { execOrThrow } from "../../../clients/exec";
@@ -9,7 +10,8 @@ import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../../operations/status/status";
 import { createBackupHost } from "../harness/backupHost";
-import { snapshotServers } from "../harness/deployedResources";
+import { readStateResources, snapshotServers } from "../harness/deployedResources";
+import { assertStateMatchesCloud } from "../harness/interruptRun";
 import { cluster, runCliOrFail, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { checkOutRelease } from "./checkOutRelease";
@@ -43,11 +45,14 @@ async function requestRow(token: string, method = "GET"): Promise<number> {
 }
 
 /**
- * Builds a cluster with a released commit, upgrades it, restores its backup and sets `mayDestroy`. Needs an empty test project.
+ * Builds a cluster with a released commit, upgrades it, and restores its backup. Needs an empty test project.
  *
- * @param summary what the preview of the upgrade must report. Omit it for the latest release, which may not differ yet
+ * @param options.summary what the preview of the upgrade must report. Omit it for the latest release, which may not differ yet
  */
-export function testUpgradeFrom(release: string, summary?: RegExp): void {
+export function testUpgradeFrom(
+  release: string,
+  { summary, families = ["ipv4", "ipv6"] }: { summary?: RegExp; families?: IpFamily[] },
+): void {
   describe(`a cluster that ${release} built, with its own stack file`, () => {
     const { checkout, folder } = checkOutRelease(release);
     // The first release has no backups.
@@ -60,7 +65,7 @@ export function testUpgradeFrom(release: string, summary?: RegExp): void {
     let backupId: string;
 
     before(async () => {
-      file = stackFile(checkout);
+      file = families.includes("ipv6") ? stackFile(checkout) : stackFile(checkout).withoutIpv6();
       if (!isFirstRelease) file.set("backup", await prepareBackups(await openTestStack(file, folder, checkout)));
       const oldStack = await openTestStack(file, folder, checkout);
       await oldStack.up();
@@ -73,7 +78,7 @@ export function testUpgradeFrom(release: string, summary?: RegExp): void {
 
     if (!isFirstRelease)
       test("`ha-cluster status` works before the upgrade", async () => {
-        const master = await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4", "ipv6"]));
+        const master = await cluster.waitForVrrpMaster(cluster.listVipAddresses(families));
         const output = await runCliOrFail("status", stack, "--json");
         const status = JSON.parse(output) as ClusterStatus;
         assert.deepEqual(status.unreachable, []);
@@ -91,10 +96,8 @@ export function testUpgradeFrom(release: string, summary?: RegExp): void {
     });
 
     test("the upgrade replaces no server and fails no request", async (t) => {
-      // This saves a run before `destroy`. The first release tests instead that the upgraded cluster is protected.
-      if (!isFirstRelease) stack = await openTestStack(file.set("mayDestroy", STACK_NAME), folder);
       // Each request to `/` writes a row.
-      await withoutFailedRequests(t, () => stack.up(), isFirstRelease ? {} : { path: "/" });
+      await withoutFailedRequests(t, () => stack.up(), { families, ...(!isFirstRelease && { path: "/" }) });
       assert.deepEqual(await snapshotServers(), built);
       assert.equal(await requestRow(token), 200);
       await stack.up(["--expect-no-changes"]);
@@ -118,11 +121,15 @@ export function testUpgradeFrom(release: string, summary?: RegExp): void {
       });
 
     if (isFirstRelease)
-      test("destroying the upgraded cluster requires `mayDestroy`", async () => {
+      test("destroying the upgraded cluster requires `mayDestroy`, and leaves nothing behind", async () => {
         await assert.rejects(stack.destroy(), /protect/);
         assert.deepEqual(await snapshotServers(), built);
         stack = await openTestStack(file.set("mayDestroy", STACK_NAME), folder);
         await stack.up();
+        assert.match(await stack.destroy(), /compute:Instance \S+ deleted/);
+        assert.deepEqual([...(await readStateResources(stack)).keys()], []);
+        await assertStateMatchesCloud(stack);
+        assert.deepEqual(await (await lab.openSession()).read("compute", "os-keypairs"), { keypairs: [] });
       });
   });
 }

@@ -3,7 +3,7 @@ import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:f
 import { join, resolve } from "node:path";
 import { test, type TestContext } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
-import { ciSuite, integrationSuite, longSuite } from "../../../suites";
+import { longSuite, selectableSuite } from "../../../suites";
 import { temporaryFolder } from "../../../support/folder";
 import type { SuitePart } from "../../../support/runner/parts";
 import { SavedResults } from "../../../support/runner/results";
@@ -76,7 +76,7 @@ test("the summary ranks the files of a shared process among the other parts", ()
 
 test("every test file belongs to a suite, and the suites name no missing file", () => {
   const isTest = (path: string) => path.endsWith(".test.ts");
-  const named = listParts([...ciSuite(), ...integrationSuite(), ...longSuite()])
+  const named = listParts([...selectableSuite(), ...longSuite()])
     .flatMap(({ command, env }) => env?.HA_CLUSTER_TEST_FILES?.split("\n") ?? command)
     .filter(isTest);
   const files = readdirSync(join(ROOT, "test"), { recursive: true, encoding: "utf8" }).filter(isTest);

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { buildLabClientCommand } from "../../clients/lab/lab";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
+import type { ClusterSummary } from "../../core/plan/describe";
+import { SCRAPE_JOBS } from "../../core/tiers/monitoring/monitoring";
+import { requestFromClient } from "../../harness/http";
+import { StackFile } from "../../harness/stackFile";
+import { RecordingReceivers } from "../support/alertReceivers";
+import { routedProject as project } from "./harness/memberProject";
+import { AVOIDABLE_WARNING } from "./harness/support";
+
+/** The client namespace's address on the network `public`. */
+const CLIENT_ADDRESS = "203.0.113.62";
+
+describe("a new user's routed cluster, in a project with only the member role", () => {
+  const { lab, name, configFile } = project;
+  let stack: Stack;
+  let receivers: RecordingReceivers;
+  let outputs: ClusterSummary;
+
+  before(async () => {
+    ({ stack } = await project.open());
+    receivers = new RecordingReceivers(CLIENT_ADDRESS, buildLabClientCommand);
+  });
+  after(() => receivers.stop());
+
+  test("`init --cloud` and `pulumi up` build it without a warning, with IPv6 and alerts added", async () => {
+    await project.generateStackFile();
+    StackFile.read(configFile)
+      .set("external.ipv6", { subnetPool: "public-ipv6" })
+      .set("monitoring", { alerts: { email: receivers.settings.email } })
+      .set("mayDestroy", name)
+      .write(configFile);
+    // Unlike `Stack.up`, this runs the preview, in which Neutron's addresses are still unknown.
+    const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--stack", name, "--config-file", configFile]);
+    assert.equal(code, 0, stdout + stderr);
+    outputs = await stack.outputs();
+    assert.doesNotMatch(stdout + stderr, AVOIDABLE_WARNING);
+  });
+
+  test("the floating IP and the IPv6 VIP reach the application and its database", async () => {
+    assert.match(outputs.urls.join(" "), /^http:\/\/203\.0\.113\.\d+\/ http:\/\/\[2001:db8:48:\S+$/);
+    for (const url of outputs.urls) {
+      const { status, body } = await requestFromClient(lab, url);
+      assert.equal(status, 200, body);
+    }
+  });
+
+  test("`verify` reports nothing, and a second `up` changes nothing", async () => {
+    await project.runCli("verify");
+    await stack.up(["--expect-no-changes"]);
+  });
+
+  test("an alert reaches a mail server outside the cloud", async () => {
+    await project.runCli("alerts", "test");
+    await until("the mail", () => Promise.resolve(receivers.mails.length), Boolean);
+  });
+
+  test("every load balancer probes the floating IP", async () => {
+    const query = `sum(probe_success{job="${SCRAPE_JOBS.vip}",endpoint="${outputs.vips["www"]!.ipv4!}:80"})`;
+    for (const server of ["dc1", "dc2", "dc3"].map((datacenter) => `${name}-lb-${datacenter}`))
+      await until(
+        `three successful probes in the Prometheus of ${server}`,
+        () => lab.sshOrThrow(server, `promtool query instant http://127.0.0.1:9090 '${query}'`),
+        (samples) => samples.includes("=> 3 "),
+        { seconds: 90, intervalMs: 1000 },
+      );
+  });
+});
