@@ -9,6 +9,7 @@ import { readReleases } from "../../../clients/readReleases";
 import { createPlan } from "../../../core/plan/plan";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppSecrets, renderAppServerFiles } from "../../../core/tiers/app/render/server";
+import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
 import { buildAptArchive, buildWheelIndex, EXAMPLES_RELEASE } from "../../cloud/examples/downloads";
 import { mountAptArchive } from "../../cloud/examples/packageMirror";
 import { temporaryFolder } from "../../support/folder";
@@ -75,7 +76,8 @@ after(() => {
 
 /** Starts a standalone PostgreSQL at the internal VIP. */
 async function startDatabase(): Promise<void> {
-  const { address, port, database, user } = plan.database!;
+  const { address, port, database } = plan.database!;
+  const user = databaseCredentialsOf(plan.database!, DATABASE_PASSWORD).user!;
   await balancer.output(`runuser -u postgres -- sh -ec 'cd; PATH=$(echo /usr/lib/postgresql/*/bin):$PATH
     initdb --no-sync -E UTF8 -D test
     echo host all all samenet scram-sha-256 >>test/pg_hba.conf
