@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# build.sh TARGET: builds an image like Debian's genericcloud, and writes root.img, vmlinuz and initrd.img to the folder
-# TARGET. Run it in a separate mount namespace.
+# build.sh TARGET: builds an image like Debian 13's genericcloud, and writes root.img, vmlinuz and initrd.img to the
+# folder TARGET. Run it in a separate mount namespace.
 # Set HA_CLUSTER_DEBIAN_MIRROR if the official Debian mirrors are unreachable.
 set -euo pipefail
 
@@ -14,10 +14,10 @@ mkdir -p "$target"
 # shellcheck disable=SC2016 # mmdebstrap sets these variables
 mmdebstrap --quiet --mode=root --variant=minbase \
   --aptopt='Acquire::Check-Valid-Until "false"' --dpkgopt=force-unsafe-io \
-  --include="$(grep -v '^#' "$here/packages.txt" | paste -sd,)" \
+  --include="$(grep -hv '^#' "$here/../bare-image/packages.txt" "$here/packages.txt" | paste -sd,)" \
   --customize-hook='mkdir -p "$1/archive/partial"' \
   --customize-hook='APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq -o Dir::Cache::archives="$1/archive" --download-only install '"$archived_packages" \
-  bookworm "$root" ${HA_CLUSTER_DEBIAN_MIRROR:+"$HA_CLUSTER_DEBIAN_MIRROR"}
+  trixie "$root" ${HA_CLUSTER_DEBIAN_MIRROR:+"$HA_CLUSTER_DEBIAN_MIRROR"}
 for file in "$root"/archive/*.deb; do
   dpkg-deb --field "$file"
   printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "${file##*/}" "$(stat -c %s "$file")" "$(sha256sum <"$file" | cut -c1-64)"
@@ -27,9 +27,9 @@ echo 'deb [trusted=yes] copy:/archive ./' >"$root/etc/apt/sources.list"
 # Each server generates its own host keys, host name and machine ID.
 rm -f "$root"/etc/ssh/ssh_host_* "$root/etc/hostname"
 : >"$root/etc/machine-id"
-ln -sfn ../run/systemd/resolve/resolv.conf "$root/etc/resolv.conf"
-echo 'manage_etc_hosts: true' >"$root/etc/cloud/cloud.cfg.d/01_hosts.cfg"
+ln -sfn ../run/systemd/resolve/stub-resolv.conf "$root/etc/resolv.conf"
 echo 'LANG=C.UTF-8' >"$root/etc/default/locale"
+echo 'ClientAliveInterval 120' >>"$root/etc/ssh/sshd_config"
 
 cp -r "$here/../qemu-image/files/." "$root/"
 chroot "$root" systemctl enable systemd-networkd.service lab-ssh.socket

@@ -55,10 +55,10 @@ class VirtualMachine:
         _bridge_taps(namespace, len(nics))
         public_key = settings.SSH_KEY.with_suffix(".pub").read_text().split()[1]
         if self.boots_from_volume:
-            # This hardware matches the stock image's properties in Glance.
-            hardware = ["-machine", "q35", "-device", "virtio-scsi-pci", "-device", "scsi-cd,drive=config"]
-            # PCI slots 1 and 2 hold the SCSI controller and the random number generator.
-            interface_parameters = f"lab.interface=enp0s{3 + len(nics)}"
+            # The stock image's machine type in Glance is q35, on which Nova attaches the config drive by SATA.
+            hardware = ["-machine", "q35", "-device", "ide-cd,drive=config"]
+            # PCI slot 1 holds the random number generator.
+            interface_parameters = f"lab.interface=enp0s{2 + len(nics)}"
         else:
             hardware = ["-drive", f"if=none,id=root,format=qcow2,cache=unsafe,discard=unmap,file={self.disk.file}",
                         "-device", "virtio-blk-pci,drive=root", "-device", "virtio-blk-pci,drive=config"]

@@ -1,4 +1,4 @@
-"""Builds the stock image: a disk image and kernel like Debian's genericcloud, without ha-cluster's packages."""
+"""Builds the stock image: a disk image and kernel like Debian 13's genericcloud, without ha-cluster's packages."""
 
 from pathlib import Path
 
@@ -12,7 +12,7 @@ SOURCE = LAB / "stock-image"
 
 
 def path() -> Path:
-    return CACHE / f"stock-{fingerprint(SOURCE, qemu_image.SOURCE / 'files')}"
+    return CACHE / f"stock-{fingerprint(SOURCE, qemu_image.SOURCE / 'files', LAB / 'bare-image/packages.txt')}"
 
 
 def ensure() -> None:

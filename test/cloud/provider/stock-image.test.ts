@@ -1,21 +1,36 @@
 import "../../../harness/isolateEnvironment";
 import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { buildLabClientCommand } from "../../../clients/lab/lab";
 import type { CloudSession } from "../../../clients/openstack/session";
 import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
 import type { ClusterSummary } from "../../../core/plan/describe";
 import { StackFile } from "../../../harness/stackFile";
 import { readInventory } from "../../../operations/recover/inventory";
+import { Upload } from "../../machines/harness/upload";
 import { COMMAND_OPTIONS, MemberProject } from "../harness/memberProject";
 
 const NAME = "stock";
-const IMAGE = "debian-12-genericcloud";
-/** The only QEMU server. The other servers are containers, because emulation is slow. */
-const BALANCER = `${NAME}-lb-dc1`;
+const IMAGE = "debian-13-genericcloud";
+/** The only QEMU servers. The application servers are containers, because emulation is slow. */
+const BALANCERS = [`${NAME}-lb-dc1`, `${NAME}-lb-dc2`] as const;
 const BOOT_WAIT = { seconds: 600, intervalMs: 8000 };
+const WAIT = { seconds: 120, intervalMs: 1000 };
+const IS_MASTER = "grep -qx MASTER /run/ha-cluster/group-VG_1";
 
-describe("a load balancer that boots a stock Debian image from a volume", () => {
+/** Answers every request with the size and checksum of its body. */
+const APPLICATION = `import hashlib
+
+def application(environ, start_response):
+    body = environ["wsgi.input"].read()
+    start_response("200 OK", [])
+    return [f"{len(body)} {hashlib.sha256(body).hexdigest()}".encode()]
+`;
+
+describe("two load balancers that boot a stock Debian 13 from volumes", () => {
   const project = new MemberProject(NAME);
   const { lab, configFile } = project;
   let stack: Stack;
@@ -24,13 +39,20 @@ describe("a load balancer that boots a stock Debian image from a volume", () => 
   before(async () => {
     ({ stack, session } = await project.open(IMAGE));
     await project.generateStackFile();
+    const release = join(configFile, "..", "release");
+    mkdirSync(release);
+    writeFileSync(join(release, "wsgi.py"), APPLICATION);
+    StackFile.read(configFile).delete("database").write(configFile);
     configure({
-      image: "debian-12",
       datacenters: { dc1: {}, dc2: {} },
       quorumRisk: { acceptedBy: "the test", on: "2025-01-01" },
+      "external.ipv6": { subnetPool: "public-ipv6" },
+      loadBalancers: { image: IMAGE, flavor: "qemu.diskless" },
+      "appServers.app.release": release,
+      // An emulated CPU can stall for longer than three of the default intervals.
+      vrrp: { advertInterval: 2, version: 3 },
       mayDestroy: NAME,
     });
-    await stack.up();
   });
 
   after(() => project.close());
@@ -39,68 +61,122 @@ describe("a load balancer that boots a stock Debian image from a volume", () => 
     for (const [key, value] of Object.entries(settings)) StackFile.read(configFile).set(key, value).write(configFile);
   }
 
-  const listVolumeIds = async (): Promise<string[]> => (await readInventory(session)).volumes!.map(({ id }) => id);
+  async function listVolumeIds(): Promise<string[]> {
+    return (await readInventory(session)).volumes!.map(({ id }) => id).sort();
+  }
 
-  async function waitOnBalancer(script: string): Promise<void> {
+  async function waitOn(balancer: string, script: string, wait = WAIT): Promise<void> {
     await until(
-      script,
-      () => lab.ssh(BALANCER, script),
+      `${balancer}: ${script}`,
+      () => lab.ssh(balancer, script),
       ({ code }) => code === 0,
-      BOOT_WAIT,
+      wait,
     );
   }
 
-  async function assertFirstBootSucceeded(): Promise<void> {
-    for (const check of ["dmesg | grep 'eth0: renamed from enp'", "cloud-init status", "cloud-init schema --system"])
-      await lab.sshOrThrow(BALANCER, check);
+  async function findRoles(): Promise<{ active: string; standby: string }> {
+    const [first, second] = await until(
+      "exactly one active load balancer",
+      () =>
+        Promise.all(BALANCERS.map(async (name) => ({ name, isActive: (await lab.ssh(name, IS_MASTER)).code === 0 }))),
+      ([a, b]) => a!.isActive !== b!.isActive,
+      WAIT,
+    );
+    return first!.isActive
+      ? { active: first!.name, standby: second!.name }
+      : { active: second!.name, standby: first!.name };
   }
 
-  async function assertInterfacesConfigured(): Promise<void> {
-    assert.equal(await lab.sshOrThrow(BALANCER, "cat /sys/class/net/eth0/mtu /sys/class/net/eth1/mtu"), "1450\n1450\n");
+  async function assertFirstBootSucceeded(balancer: string): Promise<void> {
+    await lab.sshOrThrow(
+      balancer,
+      `set -ex
+dmesg | grep 'eth0: renamed from enp'
+cloud-init status
+cloud-init schema --system
+findmnt -t tmpfs /tmp
+test $(cat /proc/sys/net/ipv4/conf/eth0/rp_filter) = 2`,
+    );
+  }
+
+  async function assertNetworkConfigured(balancer: string): Promise<void> {
+    const script = `cat /sys/class/net/eth0/mtu /sys/class/net/eth1/mtu
+systemctl is-active systemd-networkd
+resolvectl dns | head -n 1`;
+    assert.equal(await lab.sshOrThrow(balancer, script), "1450\n1450\ninactive\nGlobal: 203.0.113.1\n");
+  }
+
+  async function waitUntilServed(): Promise<void> {
+    for (const url of (await stack.outputs<ClusterSummary>()).urls) {
+      const request = () => lab.runInClientNamespace("curl", "-fsS", "--noproxy", "*", "-m", "10", url);
+      await until(`a response from ${url}`, request, ({ code }) => code === 0, WAIT);
+    }
   }
 
   test("a diskless flavor is refused without a boot volume", async () => {
-    configure({
-      loadBalancers: { image: IMAGE, flavor: { dc1: "qemu.diskless", dc2: "m1.small" } },
-      mayReplace: ["lb-dc1"],
-    });
     const { code, stdout, stderr } = await stack.preview();
     assert.notEqual(code, 0);
     assert.match(stdout + stderr, /qemu.diskless has no disk/);
   });
 
-  test("`pulumi up` recreates only the listed server, and configures it", async () => {
+  test("`pulumi up` builds them", async () => {
     configure({ "loadBalancers.bootVolume": { size: 6, type: "__DEFAULT__" } });
     await stack.up([], COMMAND_OPTIONS);
-    const volumeIds = await listVolumeIds();
-    assert.equal(volumeIds.length, 1);
-    assert.equal(
-      await lab.sshOrThrow(BALANCER, "lsblk -nro SERIAL,SIZE $(findmnt -no SOURCE /)"),
-      `${volumeIds[0]!.slice(0, 20)} 6G\n`,
+    const rootDisks = await Promise.all(
+      BALANCERS.map((name) => lab.sshOrThrow(name, "lsblk -nro SERIAL,SIZE $(findmnt -no SOURCE /)")),
     );
-    await assertFirstBootSucceeded();
-    await assertInterfacesConfigured();
+    assert.deepEqual(
+      rootDisks.sort(),
+      (await listVolumeIds()).map((id) => `${id.slice(0, 20)} 6G\n`),
+    );
+    await Promise.all(BALANCERS.map(assertFirstBootSucceeded));
+    await Promise.all(BALANCERS.map(assertNetworkConfigured));
+    await waitUntilServed();
   });
 
-  test("it serves alone after a reboot", async () => {
-    const bootId = (await lab.sshOrThrow(BALANCER, "cat /proc/sys/kernel/random/boot_id")).trim();
-    await lab.ssh(BALANCER, "systemctl reboot");
-    await waitOnBalancer(`! grep ${bootId} /proc/sys/kernel/random/boot_id && systemctl is-system-running`);
-    await assertInterfacesConfigured();
+  test("each comes back from a reboot, while the other serves", async () => {
+    const { active, standby } = await findRoles();
+    for (const balancer of [standby, active]) {
+      const bootId = (await lab.sshOrThrow(balancer, "cat /proc/sys/kernel/random/boot_id")).trim();
+      await lab.ssh(balancer, "systemctl reboot");
+      await waitOn(balancer === active ? standby : active, IS_MASTER);
+      await waitUntilServed();
+      const hasBooted = `! grep ${bootId} /proc/sys/kernel/random/boot_id && systemctl is-system-running | grep -E 'running|degraded'`;
+      await waitOn(balancer, hasBooted, BOOT_WAIT);
+      assert.equal(await lab.sshOrThrow(balancer, "systemctl --failed --no-legend"), "");
+      await assertNetworkConfigured(balancer);
+    }
     await project.runCli("verify");
+  });
+
+  test("uploads over IPv4 and IPv6 survive a handover in each direction", async (context) => {
     const { urls } = await stack.outputs<ClusterSummary>();
-    await lab.setServerPower(`${NAME}-lb-dc2`, "off");
-    try {
-      const request = () => lab.runInClientNamespace("curl", "-fsS", "--noproxy", "*", "-m", "10", urls[0]!);
-      await until("a response", request, ({ code }) => code === 0, { seconds: 60, intervalMs: 1000 });
-    } finally {
-      await lab.setServerPower(`${NAME}-lb-dc2`, "on");
+    assert.equal(urls.length, 2);
+    for (let round = 0; round < BALANCERS.length; round++) {
+      const { active, standby } = await findRoles();
+      const uploads = urls.map((url) => Upload.start({ wrapCommand: buildLabClientCommand }, url, 1, 250));
+      context.after(() => Promise.all(uploads.map((upload) => upload.finish())));
+      for (const family of ["-4", "-6"])
+        await waitOn(active, `ss ${family} -Hti state established 'sport = :80' | grep -E 'bytes_received:[0-9]{6}'`);
+      const relayedBytes = "/sys/class/net/ha-relay/statistics/rx_bytes";
+      const relayedBefore = Number(
+        await lab.sshOrThrow(active, `cat ${relayedBytes}; touch /run/ha-cluster/maintenance`),
+      );
+      await waitOn(standby, IS_MASTER);
+      await waitOn(active, `test $(cat ${relayedBytes}) -gt ${relayedBefore + 1_000_000}`);
+      for (const { sent, received } of await Promise.all(uploads.map((upload) => upload.finish()))) {
+        assert.match(sent, /^\d{7,} [0-9a-f]{64}$/, received);
+        assert.equal(received, sent);
+      }
+      await lab.sshOrThrow(active, "rm /run/ha-cluster/maintenance");
+      await waitOn(active, "! systemctl is-active ha-cluster-drain");
+      await waitUntilServed();
     }
   });
 
-  test("a new size does not delete the volume, even after the state was lost", async () => {
+  test("a new size deletes no volume, even after the state was lost", async () => {
     const volumeIds = await listVolumeIds();
-    configure({ "loadBalancers.bootVolume.size": 7, mayReplace: [] });
+    configure({ "loadBalancers.bootVolume.size": 7 });
     await project.erasePulumiState();
     await project.runCli("recover", "run");
     await stack.up([], COMMAND_OPTIONS);
@@ -112,13 +188,13 @@ describe("a load balancer that boots a stock Debian image from a volume", () => 
 
   test("`replace` deletes the volume, and creates one of the new size", async () => {
     await project.runCli("replace", "lb-dc1", "--yes");
-    assert.equal(await lab.sshOrThrow(BALANCER, "lsblk -nro SIZE /dev/vda"), "7G\n");
-    await assertFirstBootSucceeded();
-    assert.equal((await listVolumeIds()).length, 1);
+    assert.equal(await lab.sshOrThrow(BALANCERS[0], "lsblk -nro SIZE /dev/vda"), "7G\n");
+    await assertFirstBootSucceeded(BALANCERS[0]);
+    assert.equal((await listVolumeIds()).length, 2);
   });
 
-  test("`pulumi destroy` deletes the volume", async () => {
+  test("`pulumi destroy` deletes the volumes", async () => {
     await stack.destroy();
-    await until("the volume's deletion", listVolumeIds, (ids) => ids.length === 0);
+    await until("the volumes' deletion", listVolumeIds, (ids) => ids.length === 0);
   });
 });

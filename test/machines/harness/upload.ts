@@ -13,9 +13,10 @@ export class Upload {
     this.ended = new Promise((resolve) => child.once("close", resolve));
   }
 
-  static start(client: ExternalClient, url: string, megabytes: number): Upload {
-    const script = ["--require", TYPESCRIPT_LOADER, join(__dirname, "uploader.ts"), url, `${megabytes}`];
-    const [file, args] = client.wrapCommand(process.execPath, ...script);
+  /** @param intervalMs the pause after each 64 KiB; the default allows 6 MB/s */
+  static start(client: Pick<ExternalClient, "wrapCommand">, url: string, megabytes: number, intervalMs = 10): Upload {
+    const script = ["--require", TYPESCRIPT_LOADER, join(__dirname, "uploader.ts")];
+    const [file, args] = client.wrapCommand(process.execPath, ...script, url, `${megabytes}`, `${intervalMs}`);
     // The child exits when its standard input closes, so it never outlives the tests.
     return new Upload(spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] }));
   }

@@ -2,14 +2,13 @@ import { createHash, randomBytes } from "node:crypto";
 import { request } from "node:http";
 
 /**
- * Usage: uploader.ts URL MEGABYTES
+ * Usage: uploader.ts URL MEGABYTES INTERVAL_MS
  * Uploads at a steady rate until standard input closes and at least MEGABYTES are sent. Prints "BYTES SHA256" of the
  * uploaded body, and the server's response on a second line.
  */
 const CHUNK_BYTES = 64 * 1024;
-const INTERVAL_MS = 10; // ms: 6 MB/s at most
 
-const [url, megabytes] = process.argv.slice(2);
+const [url, megabytes, intervalMs] = process.argv.slice(2);
 const minBytes = Number(megabytes) * 1024 * 1024;
 const hash = createHash("sha256");
 let sent = 0;
@@ -37,6 +36,6 @@ function sendNextChunk(): void {
   const chunk = randomBytes(CHUNK_BYTES);
   hash.update(chunk);
   sent += CHUNK_BYTES;
-  post.write(chunk, () => setTimeout(sendNextChunk, INTERVAL_MS));
+  post.write(chunk, () => setTimeout(sendNextChunk, Number(intervalMs)));
 }
 sendNextChunk();
