@@ -169,6 +169,10 @@ test("a push is rolled back if traffic depends on an advertised router and the c
 
 test("hardening one load balancer at a time loses no request", async () => {
   const before = await countMasterTransitions(lb2);
+  // Debian 13's systemd-networkd installs an advertised route in this form. The push must delete it too.
+  await lb1.output(
+    "ip nexthop add id 1 via fe80::bad dev eth0 proto ra && ip -6 route add default nhid 1 proto ra metric 2000",
+  );
   const lost = await collectFailedRequests(async () => {
     assertDone(await lb2.push("load-balancer", "files", files2));
     const pushed = Date.now();

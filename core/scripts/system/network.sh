@@ -131,10 +131,12 @@ is_gateway_reachable() {
 # Deletes default routes learned from router advertisements, which would otherwise last as long as the router chose.
 # Applies only to interfaces with a configured IPv6 gateway.
 delete_advertised_routes() {
-    local interface via router
+    local interface kind next_hop
     list_gateways_with_advertised_routes | while read -r interface _; do
-        list_advertised_routes "$interface" | while read -r _ via router _; do
-            ip -6 route del default "$via" "$router" dev "$interface" proto ra 2>/dev/null || :
+        list_advertised_routes "$interface" | while read -r _ kind next_hop _; do
+            # Debian 13's systemd-networkd uses next hop objects ("nhid ID"), and the kernel refuses "dev" with those.
+            if [ "$kind" = nhid ]; then set --; else set -- dev "$interface"; fi
+            ip -6 route del default "$kind" "$next_hop" "$@" proto ra 2>/dev/null || :
         done
     done
 }
