@@ -100,10 +100,10 @@ test $(cat /proc/sys/net/ipv4/conf/eth0/rp_filter) = 2`,
   }
 
   async function assertNetworkConfigured(balancer: string): Promise<void> {
-    const script = `cat /sys/class/net/eth0/mtu /sys/class/net/eth1/mtu
-systemctl is-active systemd-networkd
-resolvectl dns | head -n 1`;
-    assert.equal(await lab.sshOrThrow(balancer, script), "1450\n1450\ninactive\nGlobal: 203.0.113.1\n");
+    const script = "cat /sys/class/net/eth0/mtu /sys/class/net/eth1/mtu; ! systemctl is-active systemd-networkd";
+    assert.equal(await lab.sshOrThrow(balancer, script), "1450\n1450\ninactive\n");
+    // systemd-resolved reads a changed resolv.conf at the next lookup.
+    await waitOn(balancer, "timeout 3 getent hosts example.com; resolvectl dns | grep -x 'Global: 203.0.113.1'");
   }
 
   async function waitUntilServed(): Promise<void> {
