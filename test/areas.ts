@@ -38,5 +38,5 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 30 },
   "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 13 },
   // Last, because leaving the lab's provider mode restarts the lab.
-  provider: { description: "Cloud logins, routed networks, and a stock Debian 13 on emulated servers", minutes: 29 },
+  provider: { description: "Cloud logins, routed networks, and a stock Debian 13 on emulated servers", minutes: 34 },
 };
