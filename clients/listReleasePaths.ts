@@ -17,8 +17,8 @@ export function listReleasePaths(
   const list = (prefix: string): string[] =>
     readdirSync(join(folder, prefix), { withFileTypes: true }).flatMap((entry) => {
       const path = prefix + entry.name;
-      if (entry.name === ".git" || path === recreated || excluded.ignores(entry.isDirectory() ? `${path}/` : path))
-        return [];
+      if (entry.name === ".git" || path === recreated) return [];
+      if (patterns.length > 0 && excluded.ignores(entry.isDirectory() ? `${path}/` : path)) return [];
       const children = entry.isDirectory() ? list(`${path}/`) : [];
       return children.length > 0 ? children : [path];
     });

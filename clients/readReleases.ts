@@ -1,5 +1,5 @@
 import { createHash, type Hash } from "node:crypto";
-import { constants, createReadStream, lstatSync, readlinkSync, type Stats, statSync } from "node:fs";
+import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, type Stats, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { create, list } from "tar";
@@ -54,6 +54,9 @@ const RELEASE_FORMATS_DESCRIPTION = "a folder, or an archive (.tar, .tar.gz, .tg
 
 /** The most lines in the file listing of an application release. A larger release is summarized by folder. */
 const MAX_RELEASE_LISTING_LINES = 400;
+
+/** Opening a stream takes longer than reading a small file. */
+const MAX_UNSTREAMED_BYTES = 2 ** 20;
 
 /**
  * Reads the release of each application group. If a release is missing locally but all its servers already have it,
@@ -221,11 +224,8 @@ async function readReleaseEntry(folder: string, path: string): Promise<ReleaseEn
   if (stats.isDirectory()) return { path: `${path}/`, fingerprint: "", bytes: 0 };
   if (stats.isSymbolicLink()) return { path, fingerprint: `-> ${readlinkSync(file)}`, bytes: 0 };
   if (!stats.isFile()) throw new Error(`contains ${quote(path)}, which is not a file, a folder or a link`);
-  return {
-    path,
-    fingerprint: formatFileFingerprint(await hashStream(createReadStream(file)), stats.mode),
-    bytes: stats.size,
-  };
+  const content = stats.size > MAX_UNSTREAMED_BYTES ? createReadStream(file) : [readFileSync(file)];
+  return { path, fingerprint: formatFileFingerprint(await hashStream(content), stats.mode), bytes: stats.size };
 }
 
 async function readTarRelease(file: string): Promise<ReleaseContents> {
@@ -308,22 +308,32 @@ function computeReleaseName(file: string, parts: readonly ReleaseEntry[]): strin
 }
 
 function formatReleaseListing(parts: readonly ReleaseEntry[]): string {
-  let lines = parts;
-  for (let depth = 8; lines.length > MAX_RELEASE_LISTING_LINES && depth > 0; depth--)
-    lines = collapseListingToDepth(parts, depth);
+  const fits = (depth: number): boolean => {
+    const keys = new Set<string>();
+    return parts.every(({ path }) => keys.add(truncatePath(path, depth)).size <= MAX_RELEASE_LISTING_LINES);
+  };
+  const lines =
+    parts.length <= MAX_RELEASE_LISTING_LINES
+      ? parts
+      : collapseListingToDepth(parts, [8, 7, 6, 5, 4, 3, 2].find(fits) ?? 1);
   return lines
     .map(({ path, fingerprint }) => `${fingerprint.replace(/^([0-9a-f]{12})[0-9a-f]{52}/, "$1")} ${path}\n`.trimStart())
     .sort()
     .join("");
 }
 
+function truncatePath(path: string, depth: number): string {
+  const names = path.split("/");
+  return names.length > depth ? `${names.slice(0, depth).join("/")}/…` : path;
+}
+
 /** Shortens a file listing by merging all paths deeper than `depth` into one entry per folder. */
 function collapseListingToDepth(parts: readonly ReleaseEntry[], depth: number): ReleaseEntry[] {
   const folders = new Map<string, ReleaseEntry[]>();
   for (const part of parts) {
-    const names = part.path.split("/");
-    const key = names.length > depth ? `${names.slice(0, depth).join("/")}/…` : part.path;
-    folders.set(key, [...(folders.get(key) ?? []), part]);
+    const key = truncatePath(part.path, depth);
+    if (!folders.has(key)) folders.set(key, []);
+    folders.get(key)!.push(part);
   }
   return [...folders].map(([path, within]) => {
     const [only] = within;
@@ -342,7 +352,7 @@ async function readArchiveHashAndSize(path: string): Promise<PackedArchive> {
   return { path, sha256: await hashStream(createReadStream(path)), kib: Math.ceil(statSync(path).size / 1024) };
 }
 
-async function hashStream(stream: AsyncIterable<Buffer>): Promise<string> {
+async function hashStream(stream: AsyncIterable<Buffer> | Buffer[]): Promise<string> {
   const hash = createHash("sha256");
   for await (const chunk of stream) hash.update(chunk);
   return hash.digest("hex");
