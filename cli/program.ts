@@ -23,6 +23,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   logs: "Show or follow the application's logs from all servers of a group",
   server: "Take servers out of rotation, or put them back",
   deploy: "Deploy a release with a deploy key, without Pulumi",
+  rebuild: "Build the running release again, with the current variables",
   release: "List application releases, or switch to another one",
   restart: "Restart the application and its workers, one drained server at a time",
   patch: "Update packages and reboot, one server at a time",

@@ -7,6 +7,7 @@ import {
   type ServerReleases,
   parseServerReleases,
   planReleaseSwitch,
+  STALE_BUILD_WARNING,
 } from "../../core/tiers/app/runningRelease";
 import { type DeployedMachine, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { describeMissingServers } from "../../operations/deploy/connectToGroup";
@@ -98,6 +99,7 @@ function printReleases(results: readonly (ServerReleases | string)[], asJson = f
   const servers = results.filter((result) => typeof result !== "string");
   if (asJson) console.log(formatReleasesJson(servers, errors));
   else if (servers.length > 0) console.log(formatReleases(servers));
+  if (servers.some(({ hasStaleBuild }) => hasStaleBuild)) console.error(STALE_BUILD_WARNING);
   return errors.length === 0
     ? 0
     : printAndReturnExitCode(`Cannot list the releases of these servers:\n${errors.join("\n")}`, 2);

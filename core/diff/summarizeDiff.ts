@@ -1,5 +1,7 @@
 import { describeRootDisk } from "../base/bootVolume";
 import type { Role } from "../plan/servers";
+import { hasBuildStep } from "../tiers/app/options";
+import { ENVIRONMENT_FILE } from "../tiers/app/render/environment";
 import { describeChangedDataDefaults } from "../state/legacy/changedDefaults";
 import { describeClientImpact } from "../state/legacy/clientImpact";
 import type { Change } from "./change";
@@ -372,7 +374,12 @@ function describeFileChanges(planned: PlannedServer, files: string[]): string {
       : released
         ? "it drains before switching to the new release"
         : describeEffectWithoutRestart(files));
-  return `${shown} changed; ${effect}${files.includes(RELEASE_RETENTION_PATH) ? "; old releases beyond the number to keep are deleted" : ""}`;
+  const keepsBuild = planned.role === "app-server" && hasBuildStep(planned) && !released;
+  const rebuildHint =
+    keepsBuild && files.includes(ENVIRONMENT_FILE)
+      ? "; if the build reads these variables, then run `ha-cluster rebuild`"
+      : "";
+  return `${shown} changed; ${effect}${rebuildHint}${files.includes(RELEASE_RETENTION_PATH) ? "; old releases beyond the number to keep are deleted" : ""}`;
 }
 
 function describeEffectWithoutRestart(files: string[]): string {

@@ -1,82 +1,52 @@
-import { RESTORE_PEERS_HINT } from "../../clients/rotationReader";
-import { UNKNOWN_COMMIT } from "../../core/tiers/app/runningRelease";
+import { STALE_BUILD_WARNING, stripRebuildSuffix } from "../../core/tiers/app/runningRelease";
 import type { GroupConnection } from "./connectToGroup";
 import { type DeploySession, DeployStepError, withDeploySessions } from "./deploySession";
 import { EXPORT_HINT } from "./deployTarget";
 import type { LocalRelease } from "./readLocalRelease";
+import { printStep, rollOutRelease, runOnAll } from "./rollOutRelease";
 import { uploadRelease } from "./uploadRelease";
 
-/** Marks the lines of a server script's output that are shown even if its step succeeds. */
-const WARNING_PREFIX = "warning: ";
-
 /**
- * Uploads and builds a release on all connected servers, migrates on one, and then switches them one at a time. Work
- * that an earlier run has done is skipped.
+ * Uploads a release to all connected servers, and rolls it out.
  *
  * @param force whether to restart even the last healthy server
  * @returns the release's name
  */
 export async function deployRelease(connection: GroupConnection, local: LocalRelease, force: boolean): Promise<string> {
   const { servers, settings, unlistedAddresses, rotation } = connection;
-  const { group, hasMigration } = settings;
+  const { group, hasMigration, addresses } = settings;
   if (unlistedAddresses.length > 0)
     throw new Error(
       `Nothing was deployed, because the target file lacks these servers of group ${group}: ${unlistedAddresses.join(", ")}. ${EXPORT_HINT}`,
     );
   return withDeploySessions(servers, async (sessions) => {
-    const release = await installOnAll(sessions, group, local);
-    const pending = sessions.filter(({ running, isUnsettled }) => running !== release || isUnsettled);
-    const inactive = sessions.filter(({ running }) => running !== release);
-    await runOnAll(inactive, (session) =>
-      runStep(session, `stage ${release} ${local.commit ?? UNKNOWN_COMMIT}`, `prepared ${release}`),
+    const running = sessions.map((session) => session.running);
+    // The same files must not bring back the build that a rebuild has replaced.
+    const names = (await installOnAll(sessions, group, local)).map(
+      (name) => running.find((each) => each !== name && stripRebuildSuffix(each) === name) ?? name,
     );
-    // No server switches before the migration has succeeded, so one that runs the release proves that it has.
-    if (hasMigration && inactive.length === sessions.length)
-      await runStep(sessions.at(-1)!, `migrate ${release}`, "ran the migration");
-    for (const { name } of sessions.filter((each) => !pending.includes(each)))
-      console.log(`${name}: already runs ${release}`);
-    const ordered = await rotation.sortUnhealthyFirst(pending);
-    for (const session of ordered) {
-      const risk =
-        settings.addresses.length > 1 && (await rotation.describeLastHealthyServer(session.name, { waits: !force }));
-      if (risk && !force)
-        throw new DeployStepError(`${risk}.\n${RESTORE_PEERS_HINT}\nTo accept the interruption, add --force.`);
-      if (risk) console.error(`${WARNING_PREFIX}${risk}`);
-      const position = sessions.length > 1 && session === ordered.at(-1) ? "last" : "";
-      await runStep(session, `deploy ${release} ${position}`, `switched to ${release}`);
-    }
-    return release;
+    const releases = new Map(sessions.map((session, index) => [session, names[index]!]));
+    const { commit } = local;
+    await rollOutRelease({ releases, commit, migrates: hasMigration, hasPeers: addresses.length > 1, force }, rotation);
+    if (sessions.some(({ hasStaleBuild }, index) => hasStaleBuild && running[index] === names[index]))
+      console.error(STALE_BUILD_WARNING);
+    return names[0]!;
   });
 }
 
-async function installOnAll(sessions: DeploySession[], group: string, local: LocalRelease): Promise<string> {
+/** Returns the release's name on each server. */
+async function installOnAll(sessions: DeploySession[], group: string, local: LocalRelease): Promise<string[]> {
   const names = await runOnAll(sessions, async (session) => {
     const started = performance.now();
     const summary = await uploadRelease(session, local);
     const name = (await session.run(`install ${group}`)).split("\n").at(-1)!;
-    printStep(session, summary, started);
+    printStep(session.name, summary, started);
     return name;
   });
-  if (new Set(names).size === 1) return names[0]!;
+  // The name covers the build script, which differs on servers that an interrupted upgrade has not reached.
+  const isUpgraded = sessions.map(({ platform }) => platform !== undefined);
+  if (names.every((name, index) => name === names[isUpgraded.indexOf(isUpgraded[index]!)])) return names;
   throw new DeployStepError(
     "The servers received different releases. Either files changed during the upload, or a `pulumi up` has changed the build settings on only some servers.",
   );
-}
-
-/** Waits for all servers even if one fails, so that no upload outlives the lock. */
-async function runOnAll<T>(sessions: DeploySession[], action: (session: DeploySession) => Promise<T>): Promise<T[]> {
-  const results = sessions.map(action);
-  await Promise.allSettled(results);
-  return Promise.all(results);
-}
-
-async function runStep(session: DeploySession, step: string, summary: string): Promise<void> {
-  const started = performance.now();
-  const output = await session.run(step);
-  printStep(session, summary, started);
-  for (const line of output.split("\n")) if (line.startsWith(WARNING_PREFIX)) console.error(`${session.name}: ${line}`);
-}
-
-function printStep({ name }: DeploySession, summary: string, started: number): void {
-  console.log(`${name}: ${summary} (${((performance.now() - started) / 1000).toFixed(1)} s)`);
 }

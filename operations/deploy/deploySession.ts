@@ -17,8 +17,12 @@ export class DeployStepError extends Error {}
 export interface DeploySession extends ConnectedServer, ServerReleases {
   /** Whether the server is unhealthy, refuses connections, or was interrupted during a switch. */
   isUnsettled: boolean;
-  /** Runs a step and returns its output. Throws a {@link DeployStepError} if it fails. */
-  run: (step: string) => Promise<string>;
+  /**
+   * Runs a step and returns its output. Throws a {@link DeployStepError} if it fails.
+   *
+   * @param showLine receives each line as it arrives, and returns true to leave it out of the output
+   */
+  run: (step: string, showLine?: (line: string) => boolean) => Promise<string>;
 }
 
 /**
@@ -55,29 +59,31 @@ async function openSession({ name, ssh: client }: ConnectedServer, closing: Abor
   );
   const lines = createInterface({ input: ssh.stdout })[Symbol.asyncIterator]();
 
-  async function readResult(onLine?: (line: string) => void): Promise<string> {
+  async function readResult(showLine?: (line: string) => boolean): Promise<string> {
     let output = "";
     for (let line = await lines.next(); !line.done; line = await lines.next()) {
       if (line.value === "==> 0") return output.trim();
       if (/^==> \d+$/.test(line.value)) throw new DeployStepError(`${name}: ${output.trim()}`);
-      output += `${line.value}\n`;
-      onLine?.(line.value);
+      if (!showLine?.(line.value)) output += `${line.value}\n`;
     }
     await closed;
     closing.signal.throwIfAborted();
     throw new DeployStepError(`${name}: ${summarizeSshErrors(errors)}`);
   }
 
-  function run(step: string): Promise<string> {
+  function run(step: string, showLine?: (line: string) => boolean): Promise<string> {
     interruptSignal.throwIfAborted();
     closing.signal.throwIfAborted();
     ssh.stdin.write(`${step}\n`);
-    return readResult();
+    return readResult(showLine);
   }
 
   // Sent ahead, so that the lock also expires if this process is suspended while it waits for the lock.
   ssh.stdin.write("status heartbeat\n");
-  await readResult((line) => console.log(`${name}: ${line}`));
+  await readResult((line) => {
+    console.log(`${name}: ${line}`);
+    return true;
+  });
   const status = await readResult();
   // Older servers would take a heartbeat for a step.
   if (/^heartbeat$/m.test(status)) {

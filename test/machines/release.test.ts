@@ -84,10 +84,9 @@ const listing = (machine: Machine, release: string): Promise<string> =>
 find . -printf '%P %y %m %u:%g %T@ %l\\n' | sed 's/\\.[0-9]* / /' | sort
 find . -type f -exec sha256sum {} + | sort -k 2`);
 
-/** Keeps interrupting the release transfers that this machine sends. */
-const interruptTransfers = (machine: Machine): Promise<string> =>
-  machine.output("systemd-run -q --unit=cutter sh -c 'while :; do pkill -KILL -x gzip; sleep 0.05; done'");
-const restoreTransfers = (machine: Machine): Promise<string> => machine.output("systemctl stop cutter");
+/** Passes the release transfers that this machine sends through a shell command. */
+const filterTransfers = (machine: Machine, filter: string): Promise<string> =>
+  machine.output(`printf '#!/bin/sh\\n/usr/bin/zstd "$@" | { ${filter}; }' | install /dev/stdin /usr/local/bin/zstd`);
 
 /** Requests the release as a server of another group. */
 const requestAsNonPeer = ({ internal }: App): Promise<ShellResult> =>
@@ -185,7 +184,7 @@ test("the release service rejects non-peers, and closes stalled connections", as
 test("a recreated bootstrap server copies the release, and an interrupted transfer leaves no partial copy", async () => {
   for (const machine of [second, third]) {
     await deploy(machine, "43", `${writeAppScript("43")}\nhead -c 30000000 /dev/urandom >large`);
-    await interruptTransfers(machine);
+    await filterTransfers(machine, "head -c 1M; false");
   }
   first = await recreateServer(first, FIRST);
   const refused = await pushApp(first, FIRST);
@@ -197,7 +196,7 @@ test("a recreated bootstrap server copies the release, and an interrupted transf
   await assertNotServing(first, FIRST);
   assert.equal(await first.output(LIST_APP_FOLDER), "");
 
-  for (const machine of [second, third]) await restoreTransfers(machine);
+  for (const machine of [second, third]) await filterTransfers(machine, "head -c 1M; sleep 5; cat");
   const push = pushApp(first, FIRST);
   await until(
     "the download to start",
@@ -206,6 +205,7 @@ test("a recreated bootstrap server copies the release, and an interrupted transf
   );
   await first.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await push).code, 0);
+  for (const machine of [second, third]) await machine.output("rm /usr/local/bin/zstd");
   assert.doesNotMatch(await first.output(LIST_APP_FOLDER), /current/);
   assert.match(assertDone(await pushApp(first, FIRST)).stdout, /current to releases\/43/);
   assert.equal(await health(first, FIRST), "43");

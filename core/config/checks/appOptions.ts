@@ -1,6 +1,6 @@
 import { DEPENDENCY_INSTALLERS, findDependencyInstaller } from "../../tiers/app/dependencyInstallers";
 import { ENTRY_POINT_KEYS } from "../../tiers/app/entryPoint";
-import { APP_OPTION_KEYS, type AppOptions, normalizeReleasePath } from "../../tiers/app/options";
+import { APP_OPTION_KEYS, type AppOptions, hasBuildStep, normalizeReleasePath } from "../../tiers/app/options";
 import { isJarRelease } from "../../tiers/app/release";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { expandRuntimeShorthand, RUNTIME_NAMES, RUNTIME_SHORTHANDS } from "../../tiers/app/runtimeShorthands";
@@ -77,6 +77,12 @@ function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
     };
   else if (group.packageIndex !== undefined && !URL.canParse(group.packageIndex))
     yield { key: ["packageIndex"], cause: "is not a valid URL", hint: "correct its host name or port" };
+  if (group.buildOnEachServer === true && !hasBuildStep(expandRuntimeShorthand(group)))
+    yield {
+      key: ["buildOnEachServer"],
+      cause: "has no effect, because the group has neither `dependencies` nor `build`",
+      hint: "remove it",
+    };
   if (group.connectionUrls === true && group.readsPasswordFile === true)
     yield {
       key: ["connectionUrls"],

@@ -1,4 +1,5 @@
 import { DATABASE_FRONTEND } from "../../plan/haproxy";
+import { SHARED_BUILDS_FILE } from "../../tiers/app/optionFiles";
 import { PROXY_CONFIG_PATHS } from "../../tiers/app/proxy/proxyFiles";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import type { ChangedDefault } from "../../tiers/changedDefault";
@@ -36,6 +37,20 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
     before: /^$/,
     after: /./,
     message: "assets: files that a release removes now stay available for a day; `assets: []` turns that off",
+  },
+  {
+    path: SHARED_BUILDS_FILE,
+    before: /^$/,
+    after: /./,
+    message:
+      "builds: one server of a group builds the next release, and the others copy that build; `appServers.<name>.buildOnEachServer: true` turns that off",
+  },
+  {
+    path: "/etc/systemd/system/app-logs.timer",
+    before: /^$/,
+    after: /./,
+    message:
+      "writable folders: `*.log` files are rotated at 20 MiB, and four old copies are kept; `appServers.<name>.rotateLogs: false` turns that off",
   },
   {
     path: "/etc/ha-cluster/pages",

@@ -11,6 +11,10 @@ const BUILD_CHANGE_EFFECT = defineStackKeyEffect(
   "The release gets a new name, and is built, migrated and rolled out like a new release. With `deployKeys`, that happens at the next `ha-cluster deploy`",
 );
 const STARTUP_CHANGE_EFFECT = defineStackKeyEffect("restart", "Applications drain and restart one at a time");
+const VARIABLE_CHANGE_EFFECT = defineStackKeyEffect(
+  "restart",
+  "Applications drain and restart one at a time. If the build reads the variable, then run `ha-cluster rebuild`",
+);
 const SMTP_CHANGE_EFFECT = defineStackKeyEffect("reload", "Nothing restarts, and the next mail uses the new value");
 const WORKER_CHANGE_EFFECT = defineStackKeyEffect(
   "reload",
@@ -49,6 +53,7 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.dependencies": BUILD_CHANGE_EFFECT,
   "appServers.<name>.packageIndex": defineStackKeyEffect("nothing", "The next build uses the new index"),
   "appServers.<name>.build": BUILD_CHANGE_EFFECT,
+  "appServers.<name>.buildOnEachServer": defineStackKeyEffect("nothing", "The change applies from the next build"),
   "appServers.<name>.wsgi": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.asgi": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.jar": STARTUP_CHANGE_EFFECT,
@@ -57,6 +62,7 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
     "reload",
     "Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release",
   ),
+  "appServers.<name>.rotateLogs": defineStackKeyEffect("reload", "Nothing restarts"),
   "appServers.<name>.static.<name>": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.exclude": defineStackKeyEffect(
     "restart",
@@ -93,11 +99,8 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
     effect: "nothing",
     details: "The new migration command first runs when the next application release is deployed",
   },
-  "appServers.<name>.environment.<name>": {
-    effect: "restart",
-    details: "Applications drain and restart one at a time",
-  },
-  "appServers.<name>.secrets.<name>": { effect: "restart", details: "Applications drain and restart one at a time" },
+  "appServers.<name>.environment.<name>": VARIABLE_CHANGE_EFFECT,
+  "appServers.<name>.secrets.<name>": VARIABLE_CHANGE_EFFECT,
   "appServers.<name>.uses": {
     effect: "restart",
     details:

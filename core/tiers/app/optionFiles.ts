@@ -1,19 +1,22 @@
-import { type ConfigFile, file } from "../../base/file";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
 import { quoteForShell } from "../../base/shell";
 import { findDependencyInstaller } from "./dependencyInstallers";
 import { ENTRY_POINT_KEYS } from "./entryPoint";
-import { normalizeReleasePath } from "./options";
+import { hasBuildStep, normalizeReleasePath } from "./options";
 import type { ProxySettings } from "./proxy/proxySettings";
 import { sortUnique } from "../../base/sortUnique";
 
 /** The Debian packages that the group needs in addition to the runtime's. Changing the list restarts the application. */
 export const APP_PACKAGES_FILE = "/etc/ha-cluster/app-packages";
 
+/** Exists if one server of the group builds a release, and the others copy that build; see share-build.sh. */
+export const SHARED_BUILDS_FILE = "/etc/ha-cluster/build-once";
+
 /** Renders the files from which the server scripts read the group's packages, build, entry point and writable folders. */
 export function renderAppOptionFiles(group: ProxySettings): ConfigFile[] {
   const { dependencies, packageIndex, build, packages = [], writable = [] } = group;
   const installer = findDependencyInstaller(group);
-  const index = packageIndex === undefined ? undefined : new URL(packageIndex);
+  const index = packageIndex === undefined ? "" : new URL(packageIndex).href;
   const entryPoint = ENTRY_POINT_KEYS.find((key) => group[key] !== undefined);
   const linesByPath = {
     [APP_PACKAGES_FILE]: sortUnique([
@@ -23,9 +26,15 @@ export function renderAppOptionFiles(group: ProxySettings): ConfigFile[] {
       ...(group.proxy ? ["haproxy", "nginx"] : []),
     ]),
     "/etc/ha-cluster/build": [
-      ...(installer ? ["set -e", ...installer.renderCommands(dependencies!, index)] : []),
+      ...(installer
+        ? [
+            `. ${SERVER_SCRIPTS_DIR}/install-dependencies.sh`,
+            `${installer.shellFunction} ${quoteForShell(normalizeReleasePath(dependencies!))} ${quoteForShell(index)}`,
+          ]
+        : []),
       ...(build === undefined ? [] : [`sh -c ${quoteForShell(build)}`]),
     ],
+    [SHARED_BUILDS_FILE]: hasBuildStep(group) && !group.buildOnEachServer ? ["yes"] : [],
     "/etc/ha-cluster/entry-point": entryPoint ? [`${entryPoint}=${group[entryPoint]!}`] : [],
     "/etc/ha-cluster/document-root": group.documentRoot === undefined ? [] : [normalizeReleasePath(group.documentRoot)],
     "/etc/ha-cluster/writable-folders": sortUnique(writable.map(normalizeReleasePath)),

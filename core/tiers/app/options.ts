@@ -44,10 +44,10 @@ export const appOptionsSchema = z.object({
     .register(docs, { description: "A list of additional Debian packages to install, such as PHP extensions" }),
   dependencies: text("the path of a dependency file", "requirements.txt").optional().register(docs, {
     description:
-      "The file in the release from which each server [installs dependencies](runtimes.md#dependencies-and-builds)",
+      "The file in the release from which the build [installs dependencies](runtimes.md#dependencies-and-builds)",
     default: "none: nothing is installed",
     limits:
-      "a pip requirements file (`*.txt`), `Gemfile` or `composer.json`, matching `runtime`, or `package.json`; not for Java; needs `release`",
+      "a pip requirements file (`*.txt`), `pyproject.toml`, `Gemfile` or `composer.json`, matching `runtime`, or `package.json`; not for Java; needs `release`",
   }),
   packageIndex: patternStringSchema(
     /^https?:\/\/[\w.:[\]-]+(\/[\w./%~+@-]*)?$/,
@@ -62,8 +62,13 @@ export const appOptionsSchema = z.object({
     }),
   build: text("a command", "python manage.py collectstatic --noinput").optional().register(docs, {
     description:
-      "A [build command](runtimes.md#dependencies-and-builds) that each server runs in a new release, after `dependencies` and before `migrate`",
+      "A [build command](runtimes.md#dependencies-and-builds) that one server runs in a new release, after `dependencies` and before `migrate`",
     limits: "one line; needs `release`",
+  }),
+  buildOnEachServer: booleanSchema().optional().register(docs, {
+    description: "Set `true` if each server must build a release for itself, instead of copying the group's build",
+    default: "`false`",
+    limits: "needs `dependencies` or `build`",
   }),
   wsgi: pythonCallableSchema("mysite.wsgi").optional().register(docs, {
     description:
@@ -93,6 +98,10 @@ export const appOptionsSchema = z.object({
         "A list of folders in the release that the application may write to. Each server and each release has its own copy",
       limits: "not inside a `shared` folder",
     }),
+  rotateLogs: booleanSchema().optional().register(docs, {
+    description: "Set `false` to stop [rotating the logs](runtimes.md#writable-folders) in `writable` folders",
+    default: "`true`",
+  }),
   static: z
     .record(z.string(), text("the path of a folder in the release", "static"))
     .register(fieldDescriptions, { what: "a map of folders by URL path", example: "{ /static: static }" })
@@ -198,8 +207,8 @@ export function pickAppOptions(group: AppOptions): AppOptions {
   return Object.fromEntries(APP_OPTION_KEYS.filter((key) => group[key] !== undefined).map((key) => [key, group[key]]));
 }
 
-/** Whether each server builds a release before it activates the release. */
-export function hasBuildStep({ dependencies, build }: AppOptions): boolean {
+/** Whether a release is built before it is activated. */
+export function hasBuildStep({ dependencies, build }: Pick<AppOptions, "dependencies" | "build">): boolean {
   return dependencies !== undefined || build !== undefined;
 }
 

@@ -12,6 +12,10 @@ export interface ServerReleases {
   installed: string[];
   /** The installed releases whose last build, migration or start failed on this server. Absent if there are none. */
   failed?: string[];
+  /** The Debian version and architecture of the servers whose builds this one can copy. Absent if it copies none. */
+  platform?: string;
+  /** Set if the group's variables have changed since the running release was built. */
+  hasStaleBuild?: true;
   /** The origins of the releases from `ha-cluster deploy`, by release. Absent if there are none. */
   origins?: Record<string, ReleaseOrigin>;
 }
@@ -29,7 +33,9 @@ export const UNKNOWN_COMMIT = "none";
 export function parseServerReleases(name: string, text: string): ServerReleases {
   const valuesOf = (word: string): string[] =>
     [...text.matchAll(new RegExp(`^${word} (?:releases/)?(.+)$`, "gm"))].map(([, release]) => release!);
-  const [running = "", previous, inStackFile] = ["runs", "previous", "file"].map((word) => valuesOf(word)[0]);
+  const [running = "", previous, inStackFile, platform] = ["runs", "previous", "file", "platform"].map(
+    (word) => valuesOf(word)[0],
+  );
   const origins = valuesOf("origin").map((line): [string, ReleaseOrigin] => {
     const [release = "", time = "", commit = "", deployer = ""] = line.split(" ");
     return [release, { time, commit: commit === UNKNOWN_COMMIT ? null : commit, deployer }];
@@ -41,7 +47,25 @@ export function parseServerReleases(name: string, text: string): ServerReleases 
     ...{ name, running, installed: valuesOf("has") },
     ...(previous !== undefined && { previous }),
     ...(inStackFile !== undefined && { inStackFile }),
+    ...(platform !== undefined && { platform }),
+    ...(/^stale$/m.test(text) && { hasStaleBuild: true }),
   };
+}
+
+export const STALE_BUILD_WARNING =
+  "warning: the group's variables have changed since the running release was built. If its build reads them, run: ha-cluster rebuild";
+
+/** Returns NAME for a rebuild, which is called NAME.rNUMBER; see create_release_for_rebuild in prepare-release.sh. */
+export function stripRebuildSuffix(release: string): string {
+  return release.replace(/\.r\d+$/, "");
+}
+
+export function nameNextRebuild(release: string, installed: readonly string[]): string {
+  const base = stripRebuildSuffix(release);
+  const numbers = installed.flatMap((each) =>
+    stripRebuildSuffix(each) === base ? Number(each.slice(base.length + 2)) : [],
+  );
+  return `${base}.r${Math.max(0, ...numbers) + 1}`;
 }
 
 /** Resolves a release name, or `previous`, on one server. Returns undefined if the server does not have that release. */

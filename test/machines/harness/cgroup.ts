@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 const ROOT = "/sys/fs/cgroup";
@@ -31,6 +31,14 @@ export function scaleCgroupCpuWeight(directory: string, times: number): void {
 export function setCgroupMemoryLimit(directory: string, limit: string): void {
   for (const path of listCgroupFolders(directory).map((folder) => join(folder, "memory.limit_in_bytes")))
     if (existsSync(path)) writeFileSync(path, limit);
+}
+
+/** Returns the CPU time that all of the machine's processes have used. */
+export function readCgroupCpuSeconds(directory: string): number {
+  const folders = listCgroupFolders(directory);
+  const v1 = folders.map((folder) => join(folder, "cpuacct.usage")).find(existsSync);
+  if (v1 !== undefined) return Number(readFileSync(v1, "utf8")) / 1e9;
+  return Number(/^usage_usec (\d+)/.exec(readFileSync(join(folders[0]!, "cpu.stat"), "utf8"))![1]) / 1e6;
 }
 
 /** Call this after all of the machine's processes have exited. */

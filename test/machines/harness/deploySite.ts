@@ -32,9 +32,13 @@ export class DeploySite {
   balancer!: Machine;
   /** The keys that the next push authorizes. */
   keyNames = ["ann", "ci"];
+  /** Other top-level keys of the stack file. */
+  stack: RawStack = {};
+  /** Runs on a new application server before its first push. */
+  prepareServer?: (machine: Machine) => Promise<void>;
 
   constructor(
-    private readonly group: RawStack,
+    readonly group: RawStack,
     image?: string,
   ) {
     this.site.image = image ?? this.site.image;
@@ -56,10 +60,12 @@ export class DeploySite {
     this.exportTarget();
   }
 
-  async addServer(): Promise<void> {
+  async addServer(image = this.site.image): Promise<void> {
+    this.site.image = image;
     const count = this.apps.length + 1;
     const node = this.plan(count).appServers.at(-1)!;
     const machine = await bootApp(this.site, `app${count}`, node);
+    await this.prepareServer?.(machine);
     this.apps.push(machine);
     this.target.servers.push(await startSshd(machine, node.internal));
     if (count === 1) await allowSampleApp(machine);
@@ -108,7 +114,7 @@ export class DeploySite {
   private plan(serverCount: number): Plan {
     const keys = this.keyNames.map((name) => [name, readFileSync(this.path(`${name}.pub`), "utf8")] as const);
     const app = { ...this.group, deployKeys: Object.fromEntries(keys) };
-    const plan = createPlan(testNetworkSpec({ appServers: { app } }));
+    const plan = createPlan(testNetworkSpec({ ...this.stack, appServers: { app } }));
     const nodes = plan.appServers.slice(0, serverCount);
     const appServers = nodes.map((node, index) => ({
       ...node,

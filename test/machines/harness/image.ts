@@ -45,6 +45,8 @@ export async function bareImage(): Promise<string> {
   const packages = await execOrThrow("sh", ["-c", `app_database_driver() { echo "$1"; }\n${packageScripts.join("")}`]);
   const args = [
     HOST_RELEASE === "debian-12" ? "bookworm" : "trixie",
+    "age",
+    "zstd",
     "apache2",
     "haproxy",
     "nginx",

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { readScripts } from "./bundles";
-import { setCgroupMemoryLimit, createCgroup, removeCgroup, scaleCgroupCpuWeight } from "./cgroup";
+import { setCgroupMemoryLimit, createCgroup, readCgroupCpuSeconds, removeCgroup, scaleCgroupCpuWeight } from "./cgroup";
 import { findImage } from "./image";
 import type { ExecOptions } from "../../../clients/exec";
 import { ROOT } from "../../../clients/lab/paths";
@@ -84,6 +84,10 @@ export class Machine {
   /** See {@link setCgroupMemoryLimit}. */
   setMemoryLimit(limit: string): void {
     setCgroupMemoryLimit(this.directory, limit);
+  }
+
+  readCpuSeconds(): number {
+    return readCgroupCpuSeconds(this.directory);
   }
 
   private start(): void {

@@ -5,7 +5,8 @@
 #   status [heartbeat]      prints the releases, and "unsettled" if this server should switch before the others. With
 #                           "heartbeat", the client offers to send empty lines, and the server accepts with that word
 #   install PREFIX          turns the upload into a release, and prints its name
-#   stage RELEASE COMMIT    builds the release, and records its origin
+#   stage RELEASE COMMIT    builds the release or copies its build, and records its origin
+#   copy RELEASE COMMIT     like stage, but never builds; only for servers whose status has a "platform"
 #   migrate RELEASE         runs the migration
 #   deploy RELEASE [last]   switches to a new release; "last" if other servers are serving it and none follows
 #   switch RELEASE          switches to an earlier release
@@ -25,6 +26,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/record-operation.sh"
 
 LOCK_HOLDER_FILE=$RUN/deployer
+STEP_STATUS_FILE=$RUN/deploy-step-status
 OPERATION_LOCK=$RUN/operation # see operation-lock.pl
 LOCK_WAIT_SECONDS=1800 # enough for another deployment's build and migration
 SILENCE_LIMIT_SECONDS=3600 # for older clients, which send nothing while other servers work
@@ -86,9 +88,9 @@ run_session_step() {
     case $1 in
     status) print_server_status ;;
     install) install_upload "$2" ;;
-    stage)
+    stage | copy)
         require_plain_name "$3"
-        DEPLOYER=$deployer "$HERE/switch-release.sh" --stage "$2"
+        DEPLOYER=$deployer "$HERE/switch-release.sh" "--$1" "$2"
         record_release_origin "$2" "$3"
         ;;
     migrate) "$HERE/switch-release.sh" --migrate "$2" ;;
@@ -128,11 +130,15 @@ END
         SILENCE_LIMIT_SECONDS=$HEARTBEAT_LIMIT_SECONDS
         log heartbeat
     fi
-    # Collect the output, so that no command fails by writing to a closed connection.
+    echo 1 >"$STEP_STATUS_FILE"
+    # tee keeps reading if the connection closes, so that no command fails by writing to it.
     set +e
-    output=$(set -e && run_session_step "$step" "$name" "$detail" </dev/null 2>&1)
-    status=$?
+    {
+        (set -e && run_session_step "$step" "$name" "$detail" </dev/null 2>&1)
+        echo $? >"$STEP_STATUS_FILE"
+    } | tee -p /dev/null
     set -e
+    status=$(cat "$STEP_STATUS_FILE")
     case $step/$status in
     deploy/0) record_operation ok "$deployer" deploy "$name" ;;
     switch/0) record_operation ok "$deployer" release "$name" ;;
@@ -142,6 +148,6 @@ END
     switch/*) record_operation failed "$deployer" release "$name" ;;
     *) record_operation failed "$deployer" deploy "$name" ;;
     esac
-    log "$output"
+    log '' # the step's output may not end with a newline
     log "==> $status"
 done

@@ -8,6 +8,9 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/run-as-app.sh"
 . "$HERE/connection-urls.sh"
 . "$HERE/record-operation.sh"
+. "$HERE/deploy-account.sh"
+. "$HERE/take-release.sh"
+. "$HERE/follow-release.sh"
 
 sshd_pid=$1 unit=app-exec-$$.service
 shift
@@ -24,6 +27,11 @@ if [ ! -e $folder ]; then
     defaults=$(sed -n 's/^Environment=//p' "$rejected/etc/systemd/system/app.service" | paste -s -d ' ')
     CONNECTION_URLS_FILE=$rejected/connection-urls
     [ ! -e $CONNECTION_URLS_TEMPLATE ] || render_connection_urls >"$CONNECTION_URLS_FILE"
+elif [ -e "$DEPLOY_KEYS_FILE" ] && [ "$(readlink $folder)" = "$SAMPLE_RELEASE" ] && [ -s "$UPLOADED_RELEASES_FILE" ]; then
+    # With a deploy key, it returns to the placeholder instead.
+    release=releases/$(tail -n 1 "$UPLOADED_RELEASES_FILE")
+    echo "No deployment has succeeded yet, so the command runs in $release, which is not serving." >&2
+    folder=/srv/app/$release
 fi
 
 # Escape each $ as $$, because systemd would expand variables. The final dot preserves trailing newlines.

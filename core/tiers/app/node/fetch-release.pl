@@ -1,17 +1,17 @@
 #!/usr/bin/perl
-# fetch-release.pl ADDRESS PORT FILE BROUGHT: the release that another application server runs, as give-release.sh sends it, into FILE.
+# fetch-release.pl ADDRESS PORT FILE BROUGHT REQUEST: saves a peer's answer to REQUEST in FILE; see give-release.sh.
 # See fetch_release in take-release.sh for what it prints, and its exit codes.
 use strict;
 use IO::Socket::IP;
 
-my ($address, $port, $file, $here) = @ARGV;
+my ($address, $port, $file, $here, $request) = @ARGV;
 my ($code, $end) = (1, "==> end\n");
 sub give_up { print STDERR "@_\n"; exit $code }
 $SIG{ALRM} = sub { give_up("no answer in time on port $port") };
 alarm(5);
 my $socket = IO::Socket::IP->new(PeerHost => $address, PeerPort => $port)
     or give_up("cannot connect to port $port: $!");
-print $socket "GET / HTTP/1.0\r\nHost: $address:$port\r\nConnection: close\r\n\r\n";
+print $socket "$request HTTP/1.0\r\nHost: $address:$port\r\nConnection: close\r\n\r\n";
 $socket->flush;
 my $body = "";
 while (index($body, "\r\n\r\n") < 0) {

@@ -1,12 +1,20 @@
 #!/bin/sh
-# Serves the running release (the target of /srv/app/current) over HTTP to a peer in the same group. Run by
-# app-release@.service (Accept=yes, StandardInput=socket). Peers may run other script versions: keep responses stable.
+# Serves releases over HTTP to a peer in the same group. Run by app-release@.service (Accept=yes, StandardInput=socket).
+# Peers may run other script versions: keep responses stable.
 #
-#   200  The header "Release" has the release's path relative to /srv/app, and "Told" has the stack file's release that
-#        this server last applied. The body is a tar stream, then the line "==> end" to show that it is complete.
-#        The stream is omitted for the sample application, which every push includes.
+#   GET /running?KEY     the running release (the target of /srv/app/current), as a tar stream. The stream is omitted
+#                        for the sample application, which every push includes
+#   POST /files/PATH?KEY the release PATH, as a tar stream. Older scripts refuse a POST, but answer any GET like GET /
+#   POST /build/PATH?KEY the build record of that release; see build-record.sh
+#   GET /                the running release, unencrypted and compressed with gzip, for peers with older scripts
+#
+# KEY is an age(1) public key that the peer has generated for this request.
+#
+#   200  The header "Release" has the running release's path relative to /srv/app, and "Told" has the stack file's
+#        release that this server last applied. The body is compressed with zstd and encrypted for KEY. The line
+#        "==> end" follows, to show that it is complete.
 #   403  The client is not a peer.
-#   409  The running release cannot be served. The body has the reason.
+#   409  The release cannot be served. The body has the reason.
 #   503  No release is running.
 #
 # bridge-assets.py answers the requests for /assets.
@@ -14,6 +22,7 @@ set -eu
 
 HERE=${0%/*}
 . "$HERE/app-user.sh"
+. "$HERE/build-record.sh"
 
 APP_PEERS_FILE=/etc/ha-cluster/neighbours
 APPLIED_RELEASE_FILE=/var/lib/ha-cluster/followed-release
@@ -71,19 +80,36 @@ release=$(readlink -e $APP_ROOT/current) || send_error '503 Service Unavailable'
 'POST /assets '*) exec python3 "$HERE/bridge-assets.py" send ;;
 'POST /assets/fetch '*) exec python3 "$HERE/bridge-assets.py" fetch $RELEASE_PORT "$REMOTE_ADDR" ;;
 esac
-[ "${request%% *}" != POST ] || send_error '409 Conflict' 'this server has no asset folders'
 root=$(readlink -e $APP_ROOT)
-path=${release#"$root"/}
+running=${release#"$root"/}
+target=${request% *}
+# Only a native key is accepted, because other recipients make age run a plugin.
+key=$(printf '%s\n' "$target" | sed -n 's/.*?\(age1[02-9a-z]\{58\}\)$/\1/p')
+target=${target%%\?*}
+# During an upgrade, this script arrives before the packages that it needs.
+{ command -v age && command -v zstd; } >/dev/null || key=
+case ${key:+encrypted}:$target in
+'encrypted:POST /files/releases/'* | 'encrypted:POST /build/releases/'*) path=${target#POST /*/} ;;
+*:POST*) send_error '409 Conflict' 'this server has no asset folders' ;;
+*) path=$running ;;
+esac
 case $path in
 /* | .* | */.* | *[!A-Za-z0-9._@+/-]* | releases)
-    send_error '409 Conflict' "its release is $release, and only a folder below $APP_ROOT/releases with a plain name is given"
+    send_error '409 Conflict' "its release is $path, and only a folder below $APP_ROOT/releases with a plain name is given"
     ;;
 esac
-cd -P "$release" 2>/dev/null || send_error '409 Conflict' "its release $release is no folder"
+cd -P "$root/$path" 2>/dev/null || send_error '409 Conflict' "its release $root/$path is no folder"
 # Detect a folder that was replaced with a symlink after its path was resolved.
-[ "$(pwd -P)" = "$release" ] || send_error '409 Conflict' "its release $release leads to $(pwd -P)"
-[ "$path" != current ] || path=releases/current
+[ "$(pwd -P)" = "$root/$path" ] || send_error '409 Conflict' "its release $root/$path leads to $(pwd -P)"
+[ -n "$key" ] || ! has_release_record . $BUILD_RECORD_FILE ||
+    send_error '409 Conflict' 'its build is only sent encrypted: deploy with the current version of ha-cluster'
+[ "$running" != current ] || running=releases/current
 
-send_headers '200 OK' application/gzip "Release: $path" "Told: $(cat $APPLIED_RELEASE_FILE 2>/dev/null || :)"
-[ "$path" = releases/sample ] || pack_release | gzip -1
+encode_body() { if [ -n "$key" ]; then { zstd -q -1 || kill $$; } | age -r "$key"; else gzip -1; fi; }
+
+send_headers '200 OK' application/octet-stream "Release: $running" "Told: $(cat $APPLIED_RELEASE_FILE 2>/dev/null || :)"
+case $target in
+'POST /build/'*) read_build_record . | encode_body ;;
+*) [ "$path" = releases/sample ] || pack_release | encode_body ;;
+esac
 echo '==> end'

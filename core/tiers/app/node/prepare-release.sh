@@ -6,44 +6,121 @@ set -eu
 BUILD_SCRIPT=/etc/ha-cluster/build # installs `dependencies` and runs `build`; absent if the group has neither key
 BUILD_DIR=$APP_ROOT/.ha-cluster-build # accessible only to root, so the running application cannot alter a build
 BUILD_HOME=/run/app-build # a build's HOME: a bind mount of $BUILD_DIR/home; see prepare_build_home
-BUILD_STATUS_FILE=.ha-cluster-built # in a release: the Debian version that it was built for, or "unfinished"
+BUILD_SOURCE_FILE=.ha-cluster-source.tar # in a built release: its files before the build
+BUILD_OUTPUT_MAX_LINES=1000 # Pulumi keeps the output of a push in its state
 WRITABLE_FOLDERS_FILE=/etc/ha-cluster/writable-folders # one path per line, relative to the release
 
-# build_release PATH: builds a release that is not running, unless it was already built for this Debian version.
-# The build changes a copy, so a failed build leaves the uploaded files intact for the next attempt. The copy is mounted
-# at the release's path, because virtual environments and caches record absolute paths.
+# build_release PATH: makes sure that a release that is not running has the group's build, by copying it from a peer or
+# else by building. If COPY_ONLY is set, another server has just built the release, and this one must not.
 build_release() {
-    local release="$APP_ROOT/$1" copy="$BUILD_DIR/release" version started errors
+    local release="$APP_ROOT/$1" own chosen started
     [ -e $BUILD_SCRIPT ] || return 0
-    version=$(setting /etc/os-release VERSION_ID)
-    [ "$(read_release_build_status "$release")" != "$version" ] || return 0
-    log "release: building $1"
     started=$(uptime_centiseconds)
+    own=$(read_build_record "$release")
+    chosen=$(choose_release_build "$1")
+    if is_build_for_this_platform "$own"; then
+        [ "${chosen% *}" != "${own%% *}" ] || return 0
+    else
+        record_unfinished_build "$release"
+    fi
     discard_release_build
     install -d -m 0700 "$BUILD_DIR"
-    prepare_build_home
-    install -d -o www-data -g www-data "$copy"
-    (cd "$copy" && as_app_user find "$release/" -mindepth 1 -maxdepth 1 ! -name '.ha-cluster-*' -exec cp -a -t . {} +) ||
-        fail "cannot copy $1 for its build. Check that www-data can read all of its files, and that the disk is not full."
-    write_release_build_status "$release" unfinished
-    # The running application takes precedence if CPU or memory is short.
-    errors=$(run_release_script $BUILD_SCRIPT "$release" --unit app-build -p CPUWeight=20 -p OOMScoreAdjust=500 \
-        -p Group="$APP_HELPER_GROUP" -p SupplementaryGroups=www-data \
-        -p BindPaths="$copy:$release $BUILD_DIR/home:$BUILD_HOME" --setenv HOME=$BUILD_HOME) ||
-        fail "the build failed, so $1 was not activated:
-$errors"
-    detach_release_build "$copy"
-    write_release_build_status "$copy" "$version"
-    # Hide the release from other users, because a build may write secrets to its files.
-    install -d -g www-data -m 0750 "$copy"
-    sync -f "$copy"
-    mv -T "$release" "$BUILD_DIR/unbuilt"
-    mv -T "$copy" "$release"
+    if [ -n "$chosen" ]; then
+        copy_release_build "$1" "${chosen#* }"
+        replace_release_folder "$release" "$DOWNLOAD_STAGING_DIR"
+        log "release: copied the build of $1 from ${chosen#* } ($(seconds_since "$started") s)"
+        return
+    fi
+    [ -z "${COPY_ONLY-}" ] || fail "cannot copy the build of $1, because no other server offers it:
+$(cat "$INCOMING/silent-peers")
+Ask the operator to run ha-cluster verify --repair, and to finish any interrupted pulumi up."
+    if [ -s "$INCOMING/silent-peers" ]; then
+        log "warning: these servers did not answer, and may have another build of $1:$(cut -d : -f 1 "$INCOMING/silent-peers" | tr -s '\n ' ' ')"
+    fi
+    log "release: building $1"
+    run_release_build "$1" "$BUILD_DIR/release"
+    replace_release_folder "$release" "$BUILD_DIR/release"
     log "release: built $1 ($(seconds_since "$started") s)"
 }
 
-# Builds share a home folder for the download caches, but code that one build leaves there can run in the next. So the
-# folder is emptied when another deploy key builds, and whenever the group's keys have changed.
+# run_release_build PATH COPY: builds the release's sources in the folder COPY, so a failed build leaves the release
+# intact. COPY is mounted at the release's path, because virtual environments and caches record absolute paths.
+run_release_build() {
+    local release="$APP_ROOT/$1" copy="$2" source="$BUILD_DIR/source.tar"
+    prepare_build_home
+    install -d -o www-data -g www-data "$copy"
+    { pack_release_source "$release" >"$source" && (cd "$copy" && as_app_user tar -xp --warning=no-timestamp) <"$source"; } ||
+        fail "cannot copy $1 for its build. Check that www-data can read all of its files, and that the disk is not full."
+    : >"$INCOMING/script-output"
+    # The running application takes precedence if CPU or memory is short.
+    run_release_script $BUILD_SCRIPT "$release" --unit app-build -p CPUWeight=20 -p OOMScoreAdjust=500 \
+        -p Group="$APP_HELPER_GROUP" -p SupplementaryGroups=www-data \
+        -p BindPaths="$copy:$release $BUILD_DIR/home:$BUILD_HOME" --setenv HOME=$BUILD_HOME >"$INCOMING/build-errors" &
+    follow_build_output $!
+    wait $! || fail "the build failed, so $1 was not activated:
+$(cat "$INCOMING/build-errors")"
+    detach_release_build "$copy"
+    record_finished_build "$copy"
+    chmod 0600 "$source"
+    rm -rf "${copy:?}/$BUILD_SOURCE_FILE"
+    mv -T "$source" "$copy/$BUILD_SOURCE_FILE"
+    # Hide the release from other users, because a build may write secrets to its files.
+    install -d -g www-data -m 0750 "$copy"
+    sync -f "$copy"
+}
+
+# pack_release_source RELEASE_DIR: prints the files that were uploaded, as a tar stream. An older version's build has
+# replaced them, so it is packed instead.
+pack_release_source() {
+    if has_release_record "$1" $BUILD_SOURCE_FILE; then
+        cat "$1/$BUILD_SOURCE_FILE"
+    else
+        (cd "$1" && as_app_user tar -c --anchored --exclude='./.ha-cluster-*' .)
+    fi
+}
+
+# follow_build_output PID: prints the build's lines until that process exits. Their prefix is a protocol token; see
+# rollOutRelease.ts. This polls a file, so a slow or lost connection cannot disturb the build.
+follow_build_output() {
+    local output="$INCOMING/script-output" shown=0 count is_running=yes
+    while [ -n "$is_running" ] && [ "$shown" -lt $BUILD_OUTPUT_MAX_LINES ]; do
+        sleep 0.3
+        kill -0 "$1" 2>/dev/null || { is_running= && echo >>"$output"; }
+        count=$(head -n $BUILD_OUTPUT_MAX_LINES "$output" | wc -l)
+        [ "$count" -eq "$shown" ] || sed -n "$((shown + 1)),${count}p" "$output" | redact |
+            awk 'sub(/^ha-cluster warning:/, "warning:") { print; next } NF { print "| " substr($0, 1, 1000) }' 2>/dev/null || :
+        shown=$count
+    done
+    [ "$shown" -lt $BUILD_OUTPUT_MAX_LINES ] || log "| (the rest of the output goes to $STATE/build.log)"
+}
+
+replace_release_folder() {
+    mv -T "$1" "$BUILD_DIR/unbuilt"
+    mv -T "$2" "$1"
+}
+
+strip_rebuild_suffix() { echo "$1" | sed -E 's/\.r[0-9]+$//'; }
+
+# create_release_for_rebuild PATH: if PATH is a missing release NAME.rNUMBER, creates it with the sources of NAME.
+create_release_for_rebuild() {
+    local base from new="$BUILD_DIR/release"
+    base=$(strip_rebuild_suffix "$1")
+    [ "$base" != "$1" ] && [ ! -d "$APP_ROOT/$1" ] || return 0
+    [ -e $BUILD_SCRIPT ] || fail "there is nothing to rebuild, because the group has neither \`dependencies\` nor \`build\`."
+    from=$(readlink "$CURRENT_LINK")
+    [ "$(strip_rebuild_suffix "$from")" = "$base" ] || from=$base
+    if [ ! -d "$APP_ROOT/$from" ] || [ "$from" = "$SAMPLE_RELEASE" ]; then fail "this server has no release to rebuild. Deploy one first."; fi
+    discard_release_build
+    install -d -m 0700 "$BUILD_DIR"
+    mkdir "$new"
+    (umask 077 && pack_release_source "$APP_ROOT/$from" >"$new/$BUILD_SOURCE_FILE") ||
+        fail "cannot copy $from for its build. Check that the disk is not full."
+    record_unfinished_build "$new"
+    mv -T "$new" "$APP_ROOT/$1"
+}
+
+# Builds share a home folder for caches and installed dependencies, but code that one build leaves there can run in the
+# next. So the folder is emptied when another deploy key builds, and whenever the group's keys have changed.
 prepare_build_home() {
     local user
     user="${DEPLOYER-} $(sha256sum "$DEPLOY_KEYS_FILE" 2>/dev/null || :)"
@@ -65,21 +142,11 @@ detach_release_build() {
     chmod -R u=rwX,go=rX "$1"
 }
 
-# write_release_record RELEASE_DIR NAME MODE TEXT: replaces one of ha-cluster's own files in a release, even if it is a
-# symlink. A manually installed release that belongs to the application gets no such files.
-write_release_record() { is_app_writable "$1" || { rm -rf "${1:?}/$2" && echo "$4" | install -m "$3" /dev/stdin "$1/$2"; }; }
-
-write_release_build_status() { write_release_record "$1" $BUILD_STATUS_FILE 0644 "$2"; }
-
-read_release_build_status() { is_app_writable "$1" || find "$1/" -maxdepth 1 -name $BUILD_STATUS_FILE -type f -exec cat {} +; }
-
-has_unfinished_release_build() { [ "$(read_release_build_status "$1")" = unfinished ]; }
-
 # Stops an interrupted build, and deletes the temporary copies of the release.
 discard_release_build() {
     [ -d "$BUILD_DIR" ] || return 0
     systemctl stop app-build 2>/dev/null || :
-    rm -rf "$BUILD_DIR/release" "$BUILD_DIR/unbuilt" "$BUILD_DIR/built.tar"
+    rm -rf "$BUILD_DIR/release" "$BUILD_DIR/unbuilt" "$BUILD_DIR/built.tar" "$BUILD_DIR/source.tar"
 }
 
 # prepare_release_folders RELEASE_DIR: creates the release's shared and writable folders.

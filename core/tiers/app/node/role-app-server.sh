@@ -14,6 +14,8 @@ set -eu
 . "$HERE/run-as-app.sh"
 . "$HERE/take-release.sh"
 . "$HERE/follow-release.sh"
+. "$HERE/build-record.sh"
+. "$HERE/share-build.sh"
 . "$HERE/prepare-release.sh"
 . "$HERE/static-server.sh"
 . "$HERE/connection-urls.sh"
@@ -59,7 +61,7 @@ app_database_driver() {
 
 # A new server receives its secret files first. The application runtime is unknown then, and needs no packages yet.
 app_server_packages() {
-    echo nftables
+    printf '%s\n' age nftables zstd
     [ ! -e "$INCOMING/files$DEPLOY_KEYS_FILE" ] || printf '%s\n' python3 rsync sudo # rrsync needs Python
     shared_packages
     assets_packages
@@ -119,6 +121,7 @@ app_server_apply_config() {
     apply_network_config
     update_running_unit app-release.socket
     update_running_unit app-assets.timer
+    update_running_unit app-logs.timer
     update_running_unit ha-cluster-tickle.service
     update_running_unit app-agent.service
     ! is_managed_file $APP_AGENT_UNIT || wait_for 60 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:

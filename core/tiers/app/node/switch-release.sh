@@ -4,12 +4,14 @@
 # switch-release.sh --list   Prints "runs PATH" (current release), "previous PATH", "file PATH" (the stack file's
 #                            release), and "has NAME" for each installed release, newest first. Releases from
 #                            `ha-cluster deploy` also have "origin NAME TIME COMMIT DEPLOYER", and those that
-#                            failed on this server "failed NAME".
+#                            failed on this server "failed NAME". "platform NAME" means that the server shares builds
+#                            with that platform, and "stale" that the variables have changed since the running build.
 # switch-release.sh --restart all
 #                            Drains and restarts the application and its workers.
 #
 # A deployment without Pulumi has three steps, each of which can be repeated:
-#   --stage RELEASE    Builds the release, on every server.
+#   --stage RELEASE    Builds the release or copies its build, on every server. NAME.rNUMBER is a rebuild of NAME.
+#   --copy RELEASE     Like --stage, but fails if no peer has built the release.
 #   --migrate RELEASE  Runs the migration, on one server.
 #   --deploy RELEASE   Switches like a push, on one server at a time, and deletes old releases. Does nothing if the
 #                      release is already serving.
@@ -89,6 +91,8 @@ list_releases() {
     [ ! -e "$PREVIOUS_RELEASE_FILE" ] || echo "previous $(cat "$PREVIOUS_RELEASE_FILE")"
     [ ! -e $RELEASE_FILE ] || echo "file $(cat $RELEASE_FILE)"
     find "$FAILED_RELEASES_DIR" -type f -printf 'failed %f\n' 2>/dev/null || :
+    [ ! -e "$SHARED_BUILDS_MARKER" ] || echo "platform $(read_build_platform)"
+    ! is_build_stale "$(read_build_record "$CURRENT_LINK")" 2>/dev/null || echo stale
     # Sort by creation time where the file system has it, because copying assets changes an old release's folder.
     find $APP_ROOT/releases -mindepth 1 -maxdepth 1 -type d -exec stat -c '%.9W %.9Z %n' {} + | sort -k 1,1rn -k 2,2rn | sed 's|.*/|has |'
     # shellcheck disable=SC2086 # one word per argument
@@ -96,7 +100,11 @@ list_releases() {
 }
 
 ACTION=
-case ${1-} in --stage | --migrate | --deploy | --restart) ACTION=$1 && shift ;; esac
+# shellcheck disable=SC2034 # for prepare-release.sh
+case ${1-} in
+--copy) ACTION=--stage COPY_ONLY=yes && shift ;;
+--stage | --migrate | --deploy | --restart) ACTION=$1 && shift ;;
+esac
 [ $# -eq 1 ] || {
     echo 'usage: switch-release.sh RELEASE, the name of a folder in /srv/app/releases; or --list' >&2
     exit 2
@@ -107,8 +115,6 @@ if [ "$1" = --list ]; then
 fi
 release=releases/$1 SWITCH_IN_PROGRESS=
 [ "$ACTION" != --restart ] || release=$(realpath --relative-to=$APP_ROOT "$CURRENT_LINK")
-[ -d "$APP_ROOT/$release" ] || fail "there is no folder $APP_ROOT/$release. To see the installed releases, run: $0 --list"
-[ "$ACTION" = --stage ] || ! has_unfinished_release_build "$APP_ROOT/$release" || fail "the build of $release did not finish. Fix the build, and deploy it again."
 mkdir -p "${REASON%/*}"
 lock_server
 [ ! -e "$JOURNAL" ] || fail "a push to this server was interrupted. Run pulumi up first."
@@ -121,6 +127,9 @@ mkdir -p "$INCOMING/files"
 : >"$INCOMING/paths"
 register_secrets /etc/ha-cluster/secrets
 
+[ "$ACTION" != --stage ] || create_release_for_rebuild "$release"
+[ -d "$APP_ROOT/$release" ] || fail "there is no folder $APP_ROOT/$release. To see the installed releases, run: $0 --list"
+[ "$ACTION" = --stage ] || ! has_unfinished_release_build "$APP_ROOT/$release" || fail "the build of $release did not finish. Fix the build, and deploy it again."
 if [ "$ACTION" = --restart ]; then
     run_push_step restart_running_release
     [ -n "$STEP_FAILED" ] || exit 0

@@ -13,6 +13,7 @@ RELEASE_PORT=9201
 SAMPLE_ALLOWED_MARKER=$STATE/may-serve-sample # allows the sample application until the first successful start
 PENDING_RELEASE_FILE=$STATE/taken-release # the initial release's path; exists until the push that linked it succeeds
 DOWNLOAD_ARCHIVE=$APP_ROOT/.ha-cluster-taken.tar.gz
+DOWNLOAD_KEY=/run/ha-cluster-download-key # decrypts one download
 DOWNLOAD_PRIVATE_DIR=$APP_ROOT/.ha-cluster-taken # accessible only to root, because a release may have writable folders
 DOWNLOAD_STAGING_DIR=$DOWNLOAD_PRIVATE_DIR/release
 PEER_RETRY_SECONDS=15
@@ -74,7 +75,7 @@ fetch_release_from_peers() {
     while read -r peer; do
         [ -n "$peer" ] || continue
         code=0
-        path=$(fetch_release "$peer" "$uploaded" 2>"$INCOMING/why") || code=$?
+        path=$(fetch_release "$peer" 'GET /running' "$uploaded" 2>"$INCOMING/why") || code=$?
         if [ $code -eq 0 ] && [ -n "$uploaded" ] && [ "$path" = "$uploaded" ]; then
             echo "$path" >"$INCOMING/release"
             return 0
@@ -97,18 +98,28 @@ fetch_release_from_peers() {
     log "release: using the sample application, which $sample_peer also runs"
 }
 
-# fetch_release ADDRESS UPLOADED: downloads a peer's release to $DOWNLOAD_ARCHIVE, and prints the release's path.
-# Returns 1 if the peer is not known to run a release, and 2 if it runs one that could not be downloaded completely.
+# fetch_release ADDRESS REQUEST [UPLOADED]: downloads the answer to one of give-release.sh's requests to
+# $DOWNLOAD_ARCHIVE, and prints the path of the peer's running release.
+# Returns 1 if the peer is not known to run a release, and 2 if it runs one but the download failed.
 # Prints UPLOADED (the stack file's release) instead if the peer runs it too, or has not applied it yet. A peer that has
 # applied it but runs another release was rolled back by an operator, so the peer's release takes precedence.
 fetch_release() {
     (umask 022 && mkdir -p $APP_ROOT)
-    "$HERE/fetch-release.pl" "$1" $RELEASE_PORT $DOWNLOAD_ARCHIVE "$2"
+    (umask 077 && age-keygen >$DOWNLOAD_KEY 2>/dev/null &&
+        "$HERE/fetch-release.pl" "$1" $RELEASE_PORT $DOWNLOAD_ARCHIVE "${3-}" "$2?$(age-keygen -y $DOWNLOAD_KEY)")
 }
 
-# unpack_release PATH: unpacks to $DOWNLOAD_STAGING_DIR. tar prevents members from being written outside that folder.
+# Prints the content of the last download. A peer with older scripts sends it unencrypted, and compressed with gzip.
+decode_release_download() {
+    if [ "$(head -c 4 $DOWNLOAD_ARCHIVE | tr -d '\0')" = age- ]; then
+        age -d -i $DOWNLOAD_KEY $DOWNLOAD_ARCHIVE | zstd -dq
+    else
+        gzip -d <$DOWNLOAD_ARCHIVE
+    fi
+}
+
+# unpack_release PATH: checks the path of a peer's running release, and unpacks its download.
 unpack_release() {
-    local special_file
     case /$1/ in
     */.* | *//* | /releases/ | /current/ | *[!A-Za-z0-9._@+/-]*)
         echo "the peer's release has an invalid path: $1"
@@ -119,12 +130,19 @@ unpack_release() {
         echo "the peer's release $APP_ROOT/$1 already exists on this server: remove it, or point $CURRENT_LINK to it"
         return 1
     fi
+    unpack_release_download
+}
+
+# Unpacks the last download to $DOWNLOAD_STAGING_DIR. tar prevents members from being written outside that folder.
+unpack_release_download() {
+    local special_file failed=$DOWNLOAD_PRIVATE_DIR/failed
+    rm -rf $DOWNLOAD_PRIVATE_DIR
     mkdir -m 0700 $DOWNLOAD_PRIVATE_DIR && mkdir -m 0755 $DOWNLOAD_STAGING_DIR &&
-        tar -xzpf $DOWNLOAD_ARCHIVE -C $DOWNLOAD_STAGING_DIR || return 1
+        { decode_release_download || : >"$failed"; } | tar -xpi -C $DOWNLOAD_STAGING_DIR && [ ! -e "$failed" ] || return 1
     rm -f $DOWNLOAD_ARCHIVE
     special_file=$(find $DOWNLOAD_STAGING_DIR ! -type f ! -type d ! -type l | head -n 1)
     if [ -n "$special_file" ]; then
-        echo "${special_file#"$DOWNLOAD_STAGING_DIR"/} in the peer's release $1 is not a regular file, folder or symlink"
+        echo "${special_file#"$DOWNLOAD_STAGING_DIR"/} in the peer's release is not a regular file, folder or symlink" >&2
         return 1
     fi
     # Clear setuid and setgid bits: files from another server must not let the application (www-data) become root.
@@ -133,7 +151,7 @@ unpack_release() {
 
 # Points /srv/app/current to this server's first release, unless an operator has created that link in the meantime.
 link_initial_release() {
-    local path
+    local path record
     if release_is_linked; then return 0; fi
     # Keep the /srv/app/current link during a rollback, because there is no earlier release to return to.
     if [ -n "$ROLLING_BACK" ] && file_exists $CURRENT_LINK; then return 0; fi
@@ -149,6 +167,8 @@ link_initial_release() {
     if [ "$path" = "$(cat "$RELEASE_FILE" 2>/dev/null)" ]; then
         prepare_configured_release "$path"
     else
+        record=$(read_build_record "$APP_ROOT/$path")
+        [ -z "$record" ] || is_build_for_this_platform "$record" || build_release "$path"
         prepare_release_folders "$APP_ROOT/$path"
     fi
     ln -s "$path" $CURRENT_LINK
@@ -176,6 +196,6 @@ finalize_release_activation() {
 # Deletes a downloaded release that was never activated.
 release_discard_download() {
     [ -d $APP_ROOT ] || return 0
-    rm -rf $DOWNLOAD_ARCHIVE $DOWNLOAD_PRIVATE_DIR
+    rm -rf $DOWNLOAD_ARCHIVE $DOWNLOAD_KEY $DOWNLOAD_PRIVATE_DIR
     rmdir $APP_ROOT 2>/dev/null || :
 }

@@ -5,7 +5,7 @@ import { TMPDIR_ON_DISK } from "../../../base/confinement";
 import { renderRuntimeFiles } from "../runtimes";
 import { renderWorkerUnits } from "./workers";
 
-const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";
+export const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";
 /** The secrets that ha-cluster itself passes to the application, such as the database password. */
 export const APP_DATABASE_CREDENTIALS_FILE = "/etc/ha-cluster/secrets/app.env";
 export const SECRET_ENVIRONMENT_FILE = "/etc/ha-cluster/secrets/environment";

@@ -6,6 +6,7 @@ import type { PlannedAppServer } from "../../../plan/plan";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
+import { renderLogRotationFiles } from "./logRotation";
 import { RELEASE_RETENTION_PATH, MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../release";
 import { getAppRuntime } from "../runtimes";
 import { planAppService } from "../entryPoint";
@@ -109,6 +110,7 @@ export function renderReleaseSettingsFiles(app: PlannedAppServer): ConfigFile[] 
     ...(app.pages.length === 0 ? [] : [file("/etc/ha-cluster/pages", `${app.pages.join("\n")}\n`)]),
     ...renderAppOptionFiles(app),
     ...renderAssetFiles(app),
+    ...renderLogRotationFiles(app),
     ...renderSmtpFiles(app),
   ];
 }

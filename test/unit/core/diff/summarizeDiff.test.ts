@@ -165,6 +165,16 @@ describe("the change summary", () => {
     );
   });
 
+  test("a changed variable offers a rebuild, if the group builds", () => {
+    const summarize = (keys: RawStack): string => {
+      const stack = (BANNER: string) =>
+        dualStack({ appServers: { app: { release: "shop", environment: { BANNER }, ...keys } } });
+      return summarizeStackChange(stack("blue"), stack("red")).join("\n");
+    };
+    assert.match(summarize({ build: "make" }), /environment changed; .*run `ha-cluster rebuild`/);
+    assert.doesNotMatch(summarize({}), /rebuild/);
+  });
+
   test("adding a server updates its peers without customer impact", () => {
     const lines = summarizeStackChange(
       dualStack({ appServers: { app: { perDatacenter: { dc1: 1, dc2: 2, dc3: 1 } } } }),

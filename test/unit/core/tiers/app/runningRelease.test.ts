@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ServerReleases, planReleaseSwitch } from "../../../../../core/tiers/app/runningRelease";
+import { nameNextRebuild, type ServerReleases, planReleaseSwitch } from "../../../../../core/tiers/app/runningRelease";
 
 const serverWithRelease = (name: string, running: string, previous?: string): ServerReleases => ({
   ...{ name, running, installed: ["new", "old", "older"] },
@@ -27,4 +27,10 @@ test("switching to `previous` is refused if the servers have different previous 
   const repeated = [serverWithRelease("app1", "old", "new"), serverWithRelease("app2", "new", "old")];
   assert.equal(planReleaseSwitch("previous", repeated), refused);
   assert.deepEqual(planReleaseSwitch("old", repeated), { release: "old", servers: repeated, missingOn: [] });
+});
+
+test("a rebuild gets a number that no server has used for that release", () => {
+  assert.equal(nameNextRebuild("shop-1", ["shop-1", "shop-12.r4", "sample"]), "shop-1.r1");
+  assert.equal(nameNextRebuild("shop-1.r9", ["shop-1.r9", "shop-1.r10"]), "shop-1.r11");
+  assert.equal(nameNextRebuild("my.r2-1", ["my.r2-1"]), "my.r2-1.r1");
 });

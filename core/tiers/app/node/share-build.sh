@@ -1,0 +1,47 @@
+#!/bin/sh
+# Copies a release's build from a peer, so that all servers run the same files. Builds of the same sources can differ:
+# Next.js, for example, generates new action IDs. Sourced by role-app-server.sh.
+set -eu
+
+SHARED_BUILDS_MARKER=/etc/ha-cluster/build-once # absent with `buildOnEachServer`
+
+# choose_release_build PATH: prints "ID HOLDER" for the build that this server should use, or nothing if it must build.
+# HOLDER is a peer's address, or "local". A build that already serves comes first, and then the oldest, so every server
+# makes the same choice. Writes the peers that did not answer to $INCOMING/silent-peers.
+choose_release_build() {
+    : >"$INCOMING/silent-peers"
+    {
+        print_usable_build idle "$(read_build_record "$APP_ROOT/$1")" local
+        # The first server of a new group has nobody to ask.
+        [ ! -e $SHARED_BUILDS_MARKER ] || [ -e "$SAMPLE_ALLOWED_MARKER" ] || list_peer_builds "$1"
+    } | LC_ALL=C sort | sed -n '1s/^[^ ]* //p'
+}
+
+list_peer_builds() {
+    local peer running code record
+    while read -r peer; do
+        code=0
+        running=$(fetch_release "$peer" "POST /build/$1" 2>"$INCOMING/why") &&
+            record=$(decode_release_download 2>"$INCOMING/why") || code=$?
+        [ $code -ne 1 ] || echo "    $peer: $(head -n 1 "$INCOMING/why")" >>"$INCOMING/silent-peers"
+        [ $code -eq 0 ] || continue
+        if [ "$running" = "$1" ] && is_build_for_this_platform "$record"; then
+            print_usable_build active "$record" "$peer"
+            return
+        fi
+        print_usable_build idle "$record" "$peer"
+    done <"$APP_PEERS_FILE"
+}
+
+# print_usable_build active|idle RECORD HOLDER
+print_usable_build() {
+    is_build_for_this_platform "$2" || return 0
+    if [ "$1" = active ] || ! is_build_stale "$2"; then echo "$1 ${2%% *} $3"; fi
+}
+
+# copy_release_build PATH PEER: downloads the peer's build to $DOWNLOAD_STAGING_DIR.
+copy_release_build() {
+    { fetch_release "$2" "POST /files/$1" >/dev/null && unpack_release_download; } 2>"$INCOMING/why" ||
+        fail "cannot copy the build of $1 from $2: $(head -n 3 "$INCOMING/why")
+Check this server's disk space and that server's log (journalctl -u 'app-release@*'), then deploy again."
+}
