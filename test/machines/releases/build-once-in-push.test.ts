@@ -61,6 +61,24 @@ test("an operator's rebuild outlasts later pushes, and a new server copies it", 
   await assertAllServeOneBuild(/^v2 blue/);
 });
 
+test("node_modules is transferred only when it differs from the running release's", async () => {
+  const [builder, copier] = apps as [AppUnderTest, AppUnderTest];
+  // The same seed gives the same 4 MB, which don't compress.
+  const fill = `python3 -c 'import random, sys; sys.stdout.buffer.write(random.Random(open("seed").read()).randbytes(4_000_000))'`;
+  const keys = { ...KEYS, build: `${KEYS.build} && mkdir node_modules && ${fill} >node_modules/library` };
+  const readReceivedBytes = async () => Number(await copier.machine.output("awk '/eth0:/ { print $2 }' /proc/net/dev"));
+  const transfers: boolean[] = [];
+  for (const [version, seed] of Object.entries({ v3: "a", v4: "a", v5: "b" })) {
+    assertDone(await builder.deploy(keys, { version, seed }));
+    const before = await readReceivedBytes();
+    assertDone(await copier.deploy(keys, { version, seed }));
+    transfers.push((await readReceivedBytes()) - before > 4_000_000);
+    const checksum = "cksum /srv/app/current/node_modules/library /srv/app/current/out/healthz";
+    assert.equal(await copier.machine.output(checksum), await builder.machine.output(checksum));
+  }
+  assert.deepEqual(transfers, [true, false, true]);
+});
+
 test("large logs in a writable folder are rotated, and no other file is touched", async () => {
   const { machine } = apps[0]!;
   await machine.output(`set -e; systemctl is-active app-logs.timer; cd /srv/app/current/var

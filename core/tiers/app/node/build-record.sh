@@ -4,6 +4,8 @@ set -eu
 
 BUILD_STATUS_FILE=.ha-cluster-built # in a release: the Debian version that it was built for, or "unfinished"
 BUILD_RECORD_FILE=.ha-cluster-build # in a release: "ID PLATFORM VARIABLES", which peers exchange; IDs sort by age
+LIBRARY_FOLDER=node_modules # often hundreds of MiB that rarely change, so peers copy it only when it differs
+LIBRARY_DIGEST_FILE=.ha-cluster-libraries # in a release: the checksum of that folder after the build, or empty
 
 # write_release_record RELEASE_DIR NAME MODE TEXT: replaces one of ha-cluster's own files in a release, even if it is a
 # symlink. A manually installed release that belongs to the application gets no such files.
@@ -20,7 +22,9 @@ read_build_platform() { (. /etc/os-release && echo "$VERSION_ID/$(dpkg --print-a
 hash_build_variables() { cat "$APP_CUSTOM_ENV" "$APP_CUSTOM_SECRET_ENV" 2>/dev/null | sha256sum | cut -c 1-16; }
 
 record_finished_build() {
-    local platform
+    local platform digest=''
+    [ ! -d "$1/$LIBRARY_FOLDER" ] || digest=$(tar -c -C "$1" --sort=name --mtime=@0 $LIBRARY_FOLDER | sha256sum | cut -c 1-64)
+    write_release_record "$1" $LIBRARY_DIGEST_FILE 0600 "$digest"
     platform=$(read_build_platform)
     write_release_record "$1" $BUILD_STATUS_FILE 0644 "${platform%/*}"
     write_release_record "$1" $BUILD_RECORD_FILE 0600 "$(date +%s.%N) $platform $(hash_build_variables)"

@@ -5,6 +5,7 @@
 #   GET /running?KEY     the running release (the target of /srv/app/current), as a tar stream. The stream is omitted
 #                        for the sample application, which every push includes
 #   POST /files/PATH?KEY the release PATH, as a tar stream. Older scripts refuse a POST, but answer any GET like GET /
+#                        With ?DIGEST before ?KEY, the library folder is omitted if it has that checksum
 #   POST /build/PATH?KEY the build record of that release; see build-record.sh
 #   GET /                the running release, unencrypted and compressed with gzip, for peers with older scripts
 #
@@ -58,13 +59,15 @@ send_error() {
 # application's user packs what it can write to, and root the rest. head removes the first archive's end marker.
 # shellcheck disable=SC2086 # one word per argument
 pack_release() {
-    local reader=as_app_user
+    local reader=as_app_user omitted='' digest
+    digest=$(read_release_record . $LIBRARY_DIGEST_FILE)
+    case $request in *"?${digest:-none}?"*) omitted="-path ./$LIBRARY_FOLDER -prune -o" ;; esac
     # During an upgrade from 0.2.0, this script arrives before the unit that lets it change its user.
     setpriv --dump | grep -q '^Capability bounding set:.*setuid' || reader=
     # tar exits with 1 if a file changes while it is read.
-    { find . $APP_WRITABLE -prune -print0 || kill $$; } |
+    { find . $omitted $APP_WRITABLE -prune -print0 || kill $$; } |
         { $reader tar -c --blocking-factor=1 --ignore-failed-read --null -T - || [ $? -eq 1 ] || kill $$; } | head -c -1024
-    { find . $APP_WRITABLE -prune -o -print0 || kill $$; } | tar -c --no-recursion --null -T - || kill $$
+    { find . $omitted $APP_WRITABLE -prune -o -print0 || kill $$; } | tar -c --no-recursion --null -T - || kill $$
 }
 
 if [ "${1-}" = hear ]; then

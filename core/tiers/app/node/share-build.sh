@@ -41,7 +41,18 @@ print_usable_build() {
 
 # copy_release_build PATH PEER: downloads the peer's build to $DOWNLOAD_STAGING_DIR.
 copy_release_build() {
-    { fetch_release "$2" "POST /files/$1" >/dev/null && unpack_release_download; } 2>"$INCOMING/why" ||
+    local libraries="$CURRENT_LINK/$LIBRARY_FOLDER" digest
+    digest=$(read_release_record "$CURRENT_LINK" "$LIBRARY_DIGEST_FILE" 2>/dev/null)
+    # Root must not copy what the application can write to.
+    # shellcheck disable=SC2086 # one word per argument
+    [ -z "$digest" ] || [ -z "$(find "$libraries" $APP_WRITABLE -print -quit 2>&1)" ] || digest=
+    { fetch_release "$2" "POST /files/$1${digest:+?$digest}" >/dev/null && unpack_release_download && add_omitted_libraries; } 2>"$INCOMING/why" ||
         fail "cannot copy the build of $1 from $2: $(head -n 3 "$INCOMING/why")
 Check this server's disk space and that server's log (journalctl -u 'app-release@*'), then deploy again."
+}
+
+# Completes a download from the running release. Reads the caller's `libraries` and `digest`.
+add_omitted_libraries() {
+    [ -n "$digest" ] && [ "$digest" = "$(read_release_record "$DOWNLOAD_STAGING_DIR" "$LIBRARY_DIGEST_FILE")" ] || return 0
+    file_exists "$DOWNLOAD_STAGING_DIR/$LIBRARY_FOLDER" || { cp -a "$libraries" "$DOWNLOAD_STAGING_DIR" && sync -f "$DOWNLOAD_STAGING_DIR"; }
 }
