@@ -43,6 +43,7 @@ function writeLockFile(tool: string, command: string, file: string): Promise<str
     export YARN_NPM_REGISTRY_SERVER=${INDEX}/npm YARN_UNSAFE_HTTP_WHITELIST=127.0.0.1 PATH=$PWD/tool/bin:$PATH
     [ -z '${tool}' ] || npm install --global --prefix tool ${tool} >&2
     echo '{"name":"shop","dependencies":{"picocolors":"1.0.0"}}' >package.json; ${command} >&2
+    [ ! -e yarn.lock ] || sed -Ei '/^"?picocolors@/s/1.0.0/^1.0.0/' yarn.lock
     sed -i 's/"1.0.0"/"^1.0.0"/' package.json; ${command} >&2; cat ${file}`,
     )
     .then((text) => `${text}\n`);
