@@ -111,6 +111,9 @@ disable_networkd() {
     rm -r "${NETWORKD_DROPIN%/*}"
     # shellcheck disable=SC2086
     systemctl -q mask $NETWORKD_UNITS
+    # These files still report every link as configured. A rollback must not be the one to delete them: any service that
+    # restarts can start networkd once it is unmasked, and systemd-resolved reads the name servers from its new files.
+    rm -f /run/systemd/netif/links/*
     systemctl reset-failed systemd-networkd 2>/dev/null || :
     log "network at boot: now configured by /etc/network/interfaces, no longer by systemd-networkd"
 }
@@ -125,8 +128,6 @@ restore_boot_network() {
 # Starts networkd again, and then re-adds the unmanaged addresses and routes that networkd removes when it starts.
 roll_back_to_networkd() {
     local interface address gateway
-    # The state files of the killed networkd still report every link as configured.
-    rm -f /run/systemd/netif/links/*
     reenable_networkd
     wait_for 20 is_networkd_configured || :
     while read -r interface address gateway; do
