@@ -48,6 +48,7 @@ const layers = {
 
 export default tseslint.config(
   { ignores: ["node_modules/", "dist/"] },
+  { files: ["docs/examples/nextjs/**/*.js"], languageOptions: { parserOptions: { ecmaFeatures: { jsx: true } } } },
   {
     files: ["**/*.ts"],
     extends: [...tseslint.configs.strictTypeChecked],
