@@ -11,5 +11,6 @@ test("`destroy` leaves nothing of the routed cluster in the state or in the clou
   assert.match(await stack.destroy(), /compute:Instance \S+ deleted/);
   assert.deepEqual([...(await readStateResources(stack)).keys()], []);
   assert.doesNotMatch(JSON.stringify(await readInventory(session)), new RegExp(`"${routedProject.name}-`));
-  assert.deepEqual(await session.read("network", "v2.0/floatingips"), { floatingips: [] });
+  const { floatingips } = await session.read<{ floatingips: object[] }>("network", "v2.0/floatingips");
+  assert.deepEqual(floatingips, []);
 });

@@ -72,6 +72,8 @@ test("a failed first push leaves the server unchanged and reachable", async () =
 });
 
 test("a fresh machine serves after its first push", async () => {
+  // To check-network.sh, a peer that answers on only one network is a local fault, which would later cost lb1 the VIPs.
+  await lb2.output("ip -4 addr flush dev eth0");
   await lb1.output("echo 'auto eth0' >/etc/network/interfaces.d/50-cloud-init");
   assertDone(await lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1));
   await untilMaster(lb1);
