@@ -54,6 +54,14 @@ test("a site without index.html is rolled back", async () => {
   assert.equal(await app.request(), "home");
 });
 
+test("a site's deleted page disappears with the release, and its deleted script stays", async () => {
+  const [keys, home] = [{ runtime: "static", documentRoot: "dist" }, { "dist/index.html": "home" }];
+  assertDone(await app.deploy(keys, { ...home, "dist/offer.html": "offer", "dist/app-1.js": "script" }));
+  assertDone(await app.deploy(keys, home));
+  assert.match(await requestWithStatus("/offer.html"), / 404$/);
+  assert.equal(await requestWithStatus("/app-1.js"), "script 200");
+});
+
 test("a built site publishes only its documentRoot, and 200.html answers unknown paths", async () => {
   const build = "mkdir dist && echo built | tee dist/index.html >dist/200.html";
   const files = { "package.json": JSON.stringify({ scripts: { build } }) };

@@ -100,11 +100,18 @@ def lock_manifest() -> Iterator[IO[str]]:
         yield manifest
 
 
+def is_page(path: Path) -> bool:
+    """An asset folder with an index.html is a whole site, whose deleted pages must not stay public."""
+    sites = (each for each in FOLDERS if os.path.lexists(CURRENT / each / "index.html"))
+    return path.suffix == ".html" and any(each in path.parents for each in sites)
+
+
 def add_asset(asset: Asset, content: IO[bytes], manifest: IO[str]) -> None:
     """Never replaces a file, and never copies one away from the .htaccess that may protect it."""
     path = asset.path
     if (
         not any(each in path.parents and all(map(is_asset_name, path.relative_to(each).parts)) for each in FOLDERS)
+        or is_page(path)
         or asset.expiry < time.time()
         or not os.path.lexists(CURRENT / asset.htaccess)
         or not is_read_only_folder(CURRENT, path.parent, create=True)
