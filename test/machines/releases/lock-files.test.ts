@@ -84,7 +84,8 @@ for (const [tool, program, file, version, packageManager] of [
       `"${INDEX}/npm/`,
       '"https://registry.yarnpkg.com/',
     );
-    const keys = { ...NPM_KEYS, build: `${program} --version`, command: `${program} start` };
+    const build = `${program} --version && node --require picocolors --eval ''`;
+    const keys = { ...NPM_KEYS, build, command: `${program} start` };
     const manifest = writeManifest({ packageManager, ...(program === "pnpm" && { engines: { node: ">=24" } }) });
     const { stdout } = assertDone(
       await app.deploy(keys, { "package.json": manifest, [file]: lock, "server.js": SERVER, version }),

@@ -145,8 +145,9 @@ install_dependencies_for_javascript() {
     export NPM_CONFIG_AUDIT=false NPM_CONFIG_FUND=false NPM_CONFIG_UPDATE_NOTIFIER=false
     version=$(node -p process.versions.node)
     for file in .nvmrc .node-version; do check_version_file $file Node.js "$version" "${version%%.*}"; done
+    # Only Debian's build of Node.js finds semver.
     wanted=$(node -p 'const wanted = require("./package.json").engines?.node ?? "*";
-        require("semver").satisfies(process.version, wanted) ? "" : wanted')
+        require("semver").satisfies(process.version, wanted) ? "" : wanted' 2>/dev/null) || wanted=
     [ -z "$wanted" ] || warn_about_version '"engines" in package.json' Node.js "$wanted" "$version"
     manager=$(node -p '/^(npm|pnpm|yarn)@[\w.-]+/.exec(require("./package.json").packageManager)?.[0] ?? ""')
     # `packageManager` decides between several lock files.
@@ -208,7 +209,7 @@ install_with_yarn() {
     [ -z "$registry" ] || export YARN_NPM_REGISTRY_SERVER="${YARN_NPM_REGISTRY_SERVER:-${registry%/}}"
     case $registry in http:*) export YARN_UNSAFE_HTTP_WHITELIST='*' ;; esac
     [ ! -e yarn.lock ] || frozen=--immutable
-    # Plug'n'Play loads packages from the cache, so it must be in the release.
-    yarn config set enableGlobalCache false
+    # With Plug'n'Play, the default, only commands that start with `yarn` would find the packages.
+    yarn config set nodeLinker node-modules
     yarn install $frozen
 }
