@@ -94,7 +94,7 @@ is_text_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1";
 # value of a KEY=VALUE line, or any other word except keepalived's keywords. Strings under six characters are ignored.
 register_secrets() {
     [ ! -e "$1" ] || find "$1" -type f -exec awk '
-        /^DATABASE_(NAME|USER)=/ { next }
+        FILENAME ~ /\/app\.env$/ && /^DATABASE_(NAME|USER)=/ { next }
         sub(/^[A-Za-z0-9_]+=/, "") {
             # Unescape the value, because daemons print it unescaped.
             if (gsub(/^["\047]|["\047]$/, "")) { gsub(/\\"/, "\""); gsub(/\\\$/, "$"); gsub(/\\`/, "`"); gsub(/\\\\/, "\\") }

@@ -18,7 +18,7 @@ test("searching a long list of listening sockets prints no broken pipe error", (
 test("a group's database password is masked, but not its database's name, which is often the application's", (t) => {
   const folder = temporaryFolder();
   t.after(() => folder.remove());
-  const script = `. "$1"; INCOMING=$2; cat >"$2/database.env"; register_secrets "$2/database.env"
+  const script = `. "$1"; INCOMING=$2; cat >"$2/app.env"; register_secrets "$2/app.env"
     echo 'mysite: mysite_owner with hunter22' | redact`;
   const input = "DATABASE_NAME=mysite\nDATABASE_USER=mysite_owner\nDATABASE_PASSWORD=hunter22\n";
   const library = join(ROOT, "core", "scripts", "push", "common.sh");
