@@ -24,7 +24,7 @@ mmdebstrap --quiet --mode=root --variant=minbase \
 
 # These services stay disabled until a push configures them.
 for unit in keepalived haproxy mariadb nftables garb rsync gunicorn php8.2-fpm php8.4-fpm tomcat10 redis-server memcached \
-  postgresql patroni etcd nginx prometheus prometheus-{alertmanager,node-exporter,blackbox-exporter}; do
+  postgresql patroni etcd nginx docker-registry prometheus prometheus-{alertmanager,node-exporter,blackbox-exporter}; do
   chroot "$target" systemctl disable --quiet "$unit.service" 2>/dev/null || true
 done
 # These units only slow down the boot of a container, or never finish in one.
