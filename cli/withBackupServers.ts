@@ -1,4 +1,9 @@
-import { type BackupNodes, queryBackupNodes, listStoresWithBackups } from "../operations/backup/nodes";
+import {
+  type BackupNodes,
+  queryBackupNodes,
+  describeOmittedSharedFolders,
+  listStoresWithBackups,
+} from "../operations/backup/nodes";
 import { awaitUnlessInterrupted } from "../clients/interruption";
 import { detectDeployedDatabaseEngine } from "../core/tiers/database/engines";
 import { openSshToDeployedServers } from "../clients/pulumi/deployed";
@@ -13,6 +18,8 @@ export interface BackupServers {
   engine: string;
   /** The names of the data stores that have backups enabled. */
   stores: string[];
+  /** Why the backups lack the shared folders, if they do. */
+  omission: string | undefined;
   /** Returns the nodes of a data store, or the SQL database nodes if `store` is undefined. */
   findNodes: (store: string | undefined) => Promise<BackupNodes>;
 }
@@ -41,6 +48,7 @@ export async function withBackupServers(
       engine,
       stores: listStoresWithBackups(deployed.machines),
       findNodes,
+      omission: describeOmittedSharedFolders(deployed.machines),
     });
   };
   return await (operation ? withOperationLock(stack, deployed, operation, run) : run());

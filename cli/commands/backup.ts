@@ -54,7 +54,8 @@ export const subcommand: Subcommand<BackupOptions> = {
 async function runBackupSubcommand(options: BackupOptions, [action, id]: string[]): Promise<number> {
   if (id !== undefined && action !== "check") throw new UsageError(`\`backup ${action!}\` takes no backup ID`);
   if (options.json && action !== "list") throw new UsageError("--json works only with `backup list`");
-  return withBackupServers(options, async ({ databaseNodes, engine, stores, findNodes }) => {
+  return withBackupServers(options, async ({ databaseNodes, engine, stores, findNodes, omission }) => {
+    if (omission !== undefined && !options.json) console.error(`WARNING: ${omission}`);
     // `undefined` stands for the SQL databases, which go first because their backup creates the restic repository.
     const targets = [undefined, ...stores];
     if (action === "now")

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { findInternalSubnet, parseNetworkOrThrow } from "../../core/plan/addresses";
+import { findInternalSubnet, internalGatewayOf, parseNetworkOrThrow } from "../../core/plan/addresses";
 import type { CloudPlan } from "../../core/plan/plan";
 import type { Server } from "../../core/plan/servers";
 import { readScript } from "../../core/scripts/readNodeFiles";
@@ -25,7 +25,7 @@ export function firstBootNetworkCommand(
     SCRIPT_NAME,
     withPrefixOf(findInternalSubnet(internal, server.internal)),
     withPrefixOf(internal.cidr),
-    server.role === "load-balancer" ? "-" : internal.vip,
+    server.role === "load-balancer" ? "-" : internalGatewayOf({ internal }),
     ...interfaces.flatMap(({ macAddress, name, mtu }) => [macAddress, name, String(mtu)]),
   ];
 }

@@ -17,6 +17,7 @@ export class FrontNetwork extends pulumi.ComponentResource {
   /** The subnets. Each `id` resolves once the subnet is attached to the router, which a floating IP requires. */
   readonly ipv4: Pick<openstack.networking.Subnet, "id" | "cidr">;
   readonly ipv6?: Pick<openstack.networking.Subnet, "id" | "cidr">;
+  readonly routerId: pulumi.Output<string>;
   /** The floating IPs declared so far, by private address. */
   readonly floatingIps: Record<string, pulumi.Output<string>> = {};
 
@@ -42,6 +43,7 @@ export class FrontNetwork extends pulumi.ComponentResource {
       { ...labels("front-router"), adminStateUp: true, externalNetworkId },
       options,
     );
+    this.routerId = router.id;
     const declareSubnet = (ipVersion: 4 | 6, args: Partial<openstack.networking.SubnetArgs>) => {
       const subnetName = `front-ipv${ipVersion}`;
       const { id, cidr } = new openstack.networking.Subnet(

@@ -78,19 +78,46 @@ export class Networks extends pulumi.ComponentResource {
           ipVersion: 4,
           cidr,
           // Nova configures the subnet's gateway on every server, so a load balancer would route its replies to the
-          // internet through another one. Internal servers get the VIP as their gateway from their user data.
+          // internet through another one. Internal servers get their gateway from their user data.
           noGateway: true,
           enableDhcp: false,
           dnsNameservers: plan.nameservers.length > 0 ? plan.nameservers : external4.dnsNameservers,
         },
         { ...parent, customTimeouts: NEUTRON_TIMEOUTS },
       );
-      this.internalSubnets.push([cidr, id]);
+      const hasRouter = front !== undefined && internal.gateway !== undefined;
+      this.internalSubnets.push([cidr, hasRouter ? this.attachRouter(plan, front, internalNetwork.id, id) : id]);
     }
     this.internal = internal;
     this.internalId = internalNetwork.id;
     this.internalMtu = internalNetwork.mtu;
     this.registerOutputs({ externalId: this.externalId, internalId: this.internalId });
+  }
+
+  /**
+   * Gives the front network's router a port at `internal.gateway`. Neutron needs an explicit port for a subnet without
+   * a gateway. Returns the subnet's ID once it is attached, so that no server boots before it has a way out.
+   */
+  private attachRouter(
+    plan: CloudPlan,
+    { routerId }: FrontNetwork,
+    networkId: pulumi.Output<string>,
+    subnetId: pulumi.Output<string>,
+  ): pulumi.Output<string> {
+    const options = { parent: this, customTimeouts: NEUTRON_TIMEOUTS };
+    const port = new openstack.networking.Port(
+      "internal-gateway",
+      {
+        name: `${plan.customer}-internal-gateway`,
+        description: resourceDescriptionPrefix(plan),
+        networkId,
+        noSecurityGroups: true,
+        fixedIps: [{ subnetId, ipAddress: plan.internal.gateway }],
+      },
+      options,
+    );
+    const { id } = new openstack.networking.RouterInterface("internal-gateway", { routerId, portId: port.id }, options);
+    return id.apply(() => subnetId);
   }
 
   private reserveVip(address: string, plan: CloudPlan): openstack.networking.Port {

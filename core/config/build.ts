@@ -138,15 +138,19 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
         ...(bootVolume && { bootVolume }),
       };
     }),
-    ...(file.storage && {
-      storage: {
-        ...file.storage,
-        datacenters: file.storage.datacenters ?? all.flatMap((each) => (each === witness ? [] : each.name)).slice(0, 2),
-        flavor: perDatacenter(file.storage.flavor, sortedKeys(file.datacenters)),
-        image: file.storage.image ?? file.image,
-        volumeZone: file.storage.volumeZone === undefined ? undefined : perDatacenter(file.storage.volumeZone),
-      },
-    }),
+    ...(file.storage?.nfs !== undefined && { nfsExport: file.storage.nfs.replace(/(?<!:)\/+$/, "") }),
+    ...(file.storage &&
+      file.storage.nfs === undefined && {
+        storage: {
+          ...file.storage,
+          size: file.storage.size!,
+          datacenters:
+            file.storage.datacenters ?? all.flatMap((each) => (each === witness ? [] : each.name)).slice(0, 2),
+          flavor: perDatacenter(file.storage.flavor, sortedKeys(file.datacenters)),
+          image: file.storage.image ?? file.image,
+          volumeZone: file.storage.volumeZone === undefined ? undefined : perDatacenter(file.storage.volumeZone),
+        },
+      }),
     vrrp: buildVrrp(file),
     ssh: {
       user: file.ssh.user,
@@ -376,7 +380,7 @@ function buildPreviousSubnetSetting({ former }: { former?: string | undefined })
  * it; core/diff/checks/identity.ts refuses such a change.
  */
 function buildInternalNetworkSpec(
-  { cidr, vip, builtAs }: StackFile["internal"],
+  { cidr, vip, gateway, builtAs }: StackFile["internal"],
   deployed: DeployedLayout,
 ): Spec["internal"] {
   const current = parseNetwork(cidr)!;
@@ -385,6 +389,7 @@ function buildInternalNetworkSpec(
     cidr: formatNetwork(current),
     builtAs: formatNetwork(first && containsNetwork(current, first) ? first : current),
     vip: canonicalIp(vip),
+    ...(gateway !== undefined && { gateway: canonicalIp(gateway) }),
   };
 }
 

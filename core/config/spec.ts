@@ -60,6 +60,8 @@ export interface Spec {
   /** The data stores that run in addition to the database, sorted by name. */
   stores: StoreSpec[];
   storage?: StorageSpec;
+  /** The operator's NFS export, as HOST:/PATH. Set instead of {@link storage}. */
+  nfsExport?: string;
   vrrp: Vrrp;
   ssh: { user: string; allowedFrom: string[]; authorizedKeys: AuthorizedKey[] };
   monitoring: MonitoringSpec;
@@ -179,6 +181,8 @@ export interface InternalNetworkSpec {
    */
   builtAs: string;
   vip: string;
+  /** The router through which internal servers reach other networks. If absent, the load balancers route at {@link vip}. */
+  gateway?: string;
 }
 
 export interface Vip {

@@ -95,7 +95,7 @@ function* runAllChecks(
   yield* checkServerSettings(draft);
   yield* checkBackup(draft);
   yield* checkStores(draft);
-  yield* checkStorage(draft);
+  yield* checkStorage(draft, raw);
   yield* checkMonitoring(draft, raw);
   yield* checkMachineSource(draft, raw);
   yield* checkExistingHosts(draft, external, internal);

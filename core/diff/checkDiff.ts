@@ -9,6 +9,7 @@ import { checkFirstIpv6Ports, checkHostChanges, checkOwnConfigUnchanged } from "
 import {
   checkDatabaseEngineUnchanged,
   checkFrontNetworkUnchanged,
+  checkInternalGatewayUnchanged,
   checkInternalNetwork,
   checkInternalIpsUnchanged,
   checkClusterNameUnchanged,
@@ -74,6 +75,7 @@ export function checkDiff(
     ...checkClusterNameUnchanged(plan, deployed),
     ...checkFrontNetworkUnchanged(plan, deployed),
     ...network,
+    ...checkInternalGatewayUnchanged(plan, deployed),
     ...(network.length > 0 ? [] : checkInternalIpsUnchanged(change)),
     ...checkAppRuntimesUnchanged(change, deployed),
     ...checkDatabaseEngineUnchanged(plan, deployed),

@@ -160,6 +160,10 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
     effect: "refused",
     details: "The original internal subnet cannot be changed, because the servers' IP addresses are calculated from it",
   },
+  "internal.gateway": {
+    effect: "refused",
+    details: "The router cannot be added, moved or removed after the cluster is created",
+  },
   "internal.vip": {
     effect: "restart",
     details:

@@ -17,6 +17,7 @@ import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfig
 import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched";
 import type { SampleAppFiles } from "../tiers/app/samples";
 import { bundleFiles } from "../render/bundle";
+import { internalGatewayOf } from "../plan/addresses";
 import { renderServerFiles } from "../render/files";
 import { ServerConfig } from "../state/ServerFiles";
 import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
@@ -229,9 +230,9 @@ function planTemporaryVrrpSettings(
 }
 
 /** The distinct gateways of the servers behind the load balancers, except for the planned gateway. */
-function findOldGateways(configs: readonly ServerConfig[], { internal }: Plan): string[] {
+function findOldGateways(configs: readonly ServerConfig[], plan: Plan): string[] {
   const found = configs.flatMap(({ addresses }) => addresses.flatMap(({ gateway }) => gateway ?? []));
-  return [...new Set(found)].filter((each) => each !== internal.vip);
+  return [...new Set(found)].filter((each) => each !== internalGatewayOf(plan));
 }
 
 /** Renders a server's temporary configuration files for the first step of a two-step rollout. */

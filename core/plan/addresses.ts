@@ -88,6 +88,11 @@ export function computeInternalAddress(spec: Spec, role: Role, place: ServerPosi
   return formatIp(nthUsableAddress(spec.internal, serverAddressOffset(role, place)));
 }
 
+/** The default gateway of the servers behind the load balancers. */
+export function internalGatewayOf({ internal }: Pick<Spec, "internal">): string {
+  return internal.gateway ?? internal.vip;
+}
+
 export function computeStorageVip({ internal }: Spec): string {
   return formatIp(nthUsableAddress(internal, STORAGE_VIP_OFFSET));
 }

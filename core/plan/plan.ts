@@ -98,6 +98,8 @@ interface BasePlan {
    */
   stores: PlannedStoreServer[];
   storage?: StoragePlan;
+  /** The operator's NFS export, which holds the shared folders instead of {@link storage}. */
+  nfsExport?: string;
   /** The application servers in rollout order. */
   appServers: PlannedAppServer[];
   /** The allowed incoming traffic. Both the security groups and each server's nftables rules are generated from it. */
@@ -229,7 +231,7 @@ export function createPlan(spec: Spec): Plan {
         relay: planConnectionRelay(node, balancers, haproxy),
         networks: planMonitoredNetworks(spec, node, balancers),
         externalPairs: planVipAddressPairs(spec),
-        internalPairs: [spec.internal.vip, ...ALL_UNICAST_RANGES],
+        internalPairs: [spec.internal.vip, ...(spec.internal.gateway === undefined ? ALL_UNICAST_RANGES : [])],
       };
     }),
     databases: databases.toReversed().map((node, index) => ({ ...node, isBootstrapNode: index === 0 })),
@@ -240,6 +242,7 @@ export function createPlan(spec: Spec): Plan {
       stores.toReversed().sort((a, b) => Number("jump" in a) - Number("jump" in b)),
     ),
     ...(storage && { storage }),
+    ...(spec.nfsExport !== undefined && { nfsExport: spec.nfsExport }),
     appServers: planAppServers(apps.toReversed(), database),
     firewall: planFirewall(spec, servers, database),
   };

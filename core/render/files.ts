@@ -108,6 +108,7 @@ export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): 
     internal: node.internalInterface,
     external: node.externalInterface,
     masquerade: plan.firewall.masquerade,
+    hasRouter: plan.internal.gateway !== undefined,
   };
   const files = [
     ...renderSystemFiles(plan, node, { sysctls: LOAD_BALANCER_SYSCTLS, gateway }),

@@ -1,4 +1,5 @@
 import { parseNetwork } from "../config/ip";
+import { internalGatewayOf } from "../plan/addresses";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import type { Server } from "../plan/servers";
 import type { VirtualAddress } from "../plan/vrrp";
@@ -33,14 +34,14 @@ export function loadBalancerInterfaceStanzas(plan: Plan, node: PlannedLoadBalanc
   ];
 }
 
-/** The interface settings of a server behind the load balancers: IPv4 only, with the internal VIP as gateway. */
+/** The interface settings of a server behind the load balancers: IPv4 only. */
 export function internalServerInterfaceStanzas(plan: Plan, node: Server): InterfaceStanza[] {
   return [
     {
       device: node.internalInterface,
       address: node.internal,
       prefixLength: parsePrefixLength(plan.internal.cidr),
-      gateway: plan.internal.vip,
+      gateway: internalGatewayOf(plan),
     },
   ];
 }

@@ -13,6 +13,8 @@ export interface GatewaySettings {
   internal: string;
   external: string;
   masquerade: string;
+  /** Whether the internal network has a router, so that the load balancer must not offer a way around it. */
+  hasRouter?: boolean;
 }
 
 /** Redirects incoming connections from one local port to another. */
@@ -143,7 +145,13 @@ ${redirects.map(({ from, to }) => `        tcp dport ${from} redirect to :${to}\
 ${redirects.length > 0 ? chain : ""}`;
 }
 
-function renderGatewayChains({ internal, external, masquerade }: GatewaySettings): string {
+function renderGatewayChains({ internal, external, masquerade, hasRouter }: GatewaySettings): string {
+  if (hasRouter)
+    return `    chain forward {
+        type filter hook forward priority filter; policy drop;
+        ct state established,related accept
+    }
+`;
   return `    chain forward {
         type filter hook forward priority filter; policy drop;
         # Never forward link-local traffic (RFC 3927): the cloud's metadata service would mistake the sender for this server.

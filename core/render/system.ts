@@ -13,6 +13,9 @@ import { type NftablesOptions, renderNftables } from "./nftables";
 import { renderAutoUpgradeExclusions } from "./updates";
 import { firewallZoneOf } from "../plan/firewall";
 
+/** Records `internal.gateway`. A server's default route does not show whether it leads to a router or to a VIP. */
+export const INTERNAL_GATEWAY_FILE = "/etc/ha-cluster/internal-gateway";
+
 const CONNTRACK_DROP_IN = file(
   "/etc/systemd/system/nftables.service.d/ha-cluster.conf",
   `[Service]\nExecStartPost=-${SERVER_SCRIPTS_DIR}/connection-table.sh\n`,
@@ -47,6 +50,7 @@ export function renderSystemFiles(
     file("/etc/network/interfaces", renderInterfaces(stanzas, nameservers)),
     ...(nameservers.length > 0 ? [file("/etc/resolv.conf", renderNameServers(nameservers))] : []),
     file("/etc/ha-cluster/addresses", renderInterfaceAddressList(stanzas)),
+    ...(plan.internal.gateway === undefined ? [] : [file(INTERNAL_GATEWAY_FILE, `${plan.internal.gateway}\n`)]),
     file("/etc/sysctl.d/50-ha-cluster.conf", sysctls),
     file("/etc/nftables.conf", renderNftables(inputs, firewall)),
     CONNTRACK_DROP_IN,

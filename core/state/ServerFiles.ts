@@ -4,6 +4,7 @@ import { parseKeepalived } from "../base/parseKeepalived";
 import type { Bind } from "../plan/haproxy";
 import type { VirtualAddress } from "../plan/vrrp";
 import type { DatabaseTlsLevel } from "../tiers/database/tls";
+import { NFS_EXPORT_FILE, SHARED_MOUNT_UNIT_FILE } from "../tiers/app/render/sharedFolders";
 import type { InterfaceStanza } from "../render/network";
 import type { DeployedMachine } from "./inventory";
 import { parseBundle } from "../render/bundle";
@@ -196,6 +197,16 @@ export class ServerFiles {
     return port === undefined
       ? []
       : [port, ...redirects.filter(([, to]) => Number(to) === port).map(([from]) => Number(from))];
+  }
+
+  /** The NFS path that an application server mounts for its shared folders. */
+  get sharedMountSource(): string | undefined {
+    return this.readSettings(SHARED_MOUNT_UNIT_FILE)["What"];
+  }
+
+  /** `storage.nfs`, on an application server that has shared folders there. */
+  get nfsExport(): string | undefined {
+    return this.readSettings(NFS_EXPORT_FILE)["EXPORT"];
   }
 
   get appRuntime(): string | undefined {

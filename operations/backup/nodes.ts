@@ -11,7 +11,7 @@ import { sortUnique } from "../../core/base/sortUnique";
 import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/files";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
-import { ServerFiles } from "../../core/state/ServerFiles";
+import { filesOf, ServerFiles } from "../../core/state/ServerFiles";
 
 /** The backup commands treat the shared storage as a data store with this name. */
 export const STORAGE_BACKUP_NAME = "storage";
@@ -48,6 +48,16 @@ export function listStoresWithBackups(machines: readonly BackupServer[]): string
   );
 }
 
+/** Explains why the backups lack the shared folders. Undefined if they include them, or no folder is shared. */
+export function describeOmittedSharedFolders(machines: readonly BackupServer[]): string | undefined {
+  const { nfsExport, sharedMountSource } = filesOf(...machines);
+  if (nfsExport !== undefined)
+    return `The shared folders are on your NFS export ${nfsExport}, which ha-cluster neither backs up nor restores. Use your NFS server's own backups.`;
+  if (sharedMountSource === undefined || listStoresWithBackups(machines).includes(STORAGE_BACKUP_NAME))
+    return undefined;
+  return "The shared folders are not backed up. Set `storage.backup: true`, then run: pulumi up";
+}
+
 /**
  * Queries which servers accept writes and which take backups, for the database or for the data store `store`. If a
  * server's usual jump host is down, another load balancer is used.
@@ -60,6 +70,8 @@ export async function queryBackupNodes(
   store?: string,
 ): Promise<BackupNodes> {
   const servers = machines.filter((each) => hasBackups(each) && listStoresWithBackups([each])[0] === store);
+  const omission = store === STORAGE_BACKUP_NAME && describeOmittedSharedFolders(machines);
+  if (omission) throw new Error(omission);
   const section = store === STORAGE_BACKUP_NAME ? "" : "stores.";
   if (servers.length === 0 && store !== undefined)
     throw new Error(

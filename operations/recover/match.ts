@@ -45,9 +45,13 @@ export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
     typeName: "router interface",
     // The Pulumi provider uses the port's ID as the ID of a router interface.
     ids: ({ routers, ports }) => routers && idsOf(ports.filter((port) => idsOf(routers).includes(port.device_id))),
-    find: ({ routerId, subnetId }, { ports }) =>
+    find: ({ routerId, subnetId, portId }, { ports }) =>
       idsOf(
-        ports.filter((port) => port.device_id === routerId && port.fixed_ips.some((ip) => ip.subnet_id === subnetId)),
+        ports.filter(
+          (port) =>
+            port.device_id === routerId &&
+            (port.id === portId || port.fixed_ips.some((ip) => ip.subnet_id === subnetId)),
+        ),
       ),
   },
   "openstack:networking/floatingIp:FloatingIp": {

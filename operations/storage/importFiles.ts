@@ -66,7 +66,7 @@ export async function importFiles(
     if (/^(ignoring|skipping) /.test(line)) print(`WARNING: ${line}`);
   });
   const kept = overwrite ? 0 : (await rsync(["--dry-run", "--existing"])).files;
-  requireFreeSpace(planned, await run(`stat -f -c '%S %b %a %d' ${staging} && du -sB1 ${staging} | cut -f 1`));
+  requireFreeSpace(planned, await run(`stat -f -c '%S %b %a %c %d' ${staging} && du -sB1 ${staging} | cut -f 1`));
 
   print(`Copying ${describeFiles(planned)}`);
   await rsync(
@@ -113,15 +113,18 @@ async function connectToMount({ fleet, servers }: FileImportTarget) {
 }
 
 function requireFreeSpace({ bytes, created }: RsyncResult, facts: string): void {
-  const [blockSize = 0, blocks = 0, freeBlocks = 0, freeInodes = 0, stagedBytes = 0] = facts.split(/\s+/).map(Number);
+  const [blockSize = 0, blocks = 0, freeBlocks = 0, inodes = 0, freeInodes = 0, stagedBytes = 0] = facts
+    .split(/\s+/)
+    .map(Number);
   const needed = bytes + created * BLOCK_BYTES - stagedBytes;
   const available = Math.max(0, blockSize * freeBlocks - Math.min((blockSize * blocks) / 20, MAX_RESERVED_BYTES));
-  const fix = "Nothing was copied. Set a larger `storage.size`, then run: pulumi up";
+  const fix = "Nothing was copied. Deploy a larger `storage.size`, or make room on your own NFS server.";
   if (needed > available)
     throw new Error(
       `The files need ${formatSize(needed)}, but the storage has room for ${formatSize(available)}. ${fix}`,
     );
-  if (created > freeInodes)
+  // File systems without a limit, such as Btrfs, report no inodes at all.
+  if (inodes > 0 && created > freeInodes)
     throw new Error(`The files need ${created} inodes, but the storage has ${freeInodes} left. ${fix}`);
 }
 

@@ -140,7 +140,7 @@ function countNewNetworkResources(
   return {
     // The router has a port in each front subnet. OVN adds a metadata port to each network, even without DHCP, and
     // Neutron doesn't tell a project whether it uses OVN.
-    ports: ports + subnets + networks,
+    ports: ports + subnets + networks + (isFirst && plan.internal.gateway !== undefined ? 1 : 0),
     networks,
     subnets: subnets + (isFirst ? internalSubnets(plan.internal).length : 0),
     routers,

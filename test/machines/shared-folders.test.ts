@@ -28,6 +28,8 @@ echo @file_put_contents("data/uploads" . $_SERVER["REQUEST_URI"], "uploaded") ? 
 const withRuntime = (node: App, runtime: string): App => ({ ...node, runtime, capacity: RUNTIMES[runtime]!.capacity });
 const NODE: App = { ...withRuntime(FIRST, "php"), keepReleases: 2 };
 
+const OWN_STORAGE = { storage: { vip: "198.51.100.201" } };
+
 let site: Site;
 let app: Machine;
 
@@ -37,10 +39,10 @@ async function boot(name: string, node: App): Promise<Machine> {
   return machine;
 }
 
-function push(node: App, machine = app) {
+function push(node: App, machine = app, source: Parameters<typeof renderSharedFolderFiles>[1] = OWN_STORAGE) {
   // Without DATABASE_HOST, a migration does not wait for a database.
   const files = appFiles(node).map((file) => ({ ...file, text: file.text.replace(/^DATABASE_HOST=.*\n/m, "") }));
-  return pushApp(machine, node, bundleFiles([...files, ...renderSharedFolderFiles(node, "198.51.100.201")]));
+  return pushApp(machine, node, bundleFiles([...files, ...renderSharedFolderFiles(node, source)]));
 }
 
 const list = (folder: string) => app.output(`cd ${folder} && echo *`);
@@ -135,6 +137,20 @@ test("unsharing restores the release's own folder, and leaves the data on the st
   assert.equal(await app.output("systemctl list-units --no-legend 'srv-app*'; find /etc/systemd -name 'srv-app*'"), "");
   await app.output("/opt/ha-cluster/switch-release.sh b");
   assert.equal(await list(LOCAL), "shipped");
+});
+
+test("an export of the operator's is refused until the application can write to it", async () => {
+  const pushWithExport = () => push({ ...NODE, shared }, app, { nfsExport: "198.51.100.202:/volume" });
+  assert.match((await pushWithExport()).stderr, /storage\.nfs: cannot write[^]*does not exist[^]*restored and applied/);
+  await app.output("mkdir /volume");
+  assert.match((await pushWithExport()).stderr, /storage\.nfs: cannot write[^]*Permission denied[^]*restored and/);
+  assert.equal(await list(LOCAL), "shipped");
+  await app.output("chown www-data /volume");
+  assertDone(await pushWithExport());
+  assert.equal(await requestApp(app, NODE, "/exported"), "saved");
+  assert.equal(await list(`/volume/${NODE.serversNamed}`), "data");
+  assert.equal(await list(`/volume/${NODE.serversNamed}/data/uploads`), "exported shipped");
+  assert.equal(await app.output("grep -c ' /mnt ' /proc/1/mounts || :"), "0");
 });
 
 test("Tomcat serves shared files, even if the release does not contain the folder", async () => {

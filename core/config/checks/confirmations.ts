@@ -27,7 +27,7 @@ function* checkMayDelete({ mayDelete, datacenters, stores, storage }: PartialSta
     if (id === undefined) continue;
     const path = `mayDelete[${index}]`;
     if (id === "storage") {
-      if (storage)
+      if (storage && storage.nfs === undefined)
         yield {
           path,
           cause: "allows deleting the shared storage, but `storage` is still in the stack file",

@@ -6,7 +6,10 @@ import {
   formatNetwork,
   listNetworkExpansionSubnets,
   networksOverlap,
+  type Ip,
   type Network,
+  nthIp,
+  parseIp,
   parseNetwork,
 } from "../ip";
 import type { Problem } from "../problems";
@@ -14,6 +17,9 @@ import type { PartialStackFile } from "../schema/draft";
 
 /** The longest prefix that leaves enough addresses for the servers, which start at the network's 11th address. */
 const MAX_INTERNAL_PREFIX_LENGTH = 25;
+
+/** The first and last offset of the servers that a cluster may get later, other than application servers. */
+const SERVER_OFFSETS = [7n, 30n];
 
 /**
  * Validates the stack file's `internal` section, and returns the internal network if it parses.
@@ -41,7 +47,9 @@ export function* checkInternalNetwork(
   const builtAs =
     (yield* checkOriginalInternalSubnet(draft.internal?.builtAs, network)) ??
     (deployedCidr === undefined ? undefined : parseNetwork(deployedCidr));
-  yield* checkInternalVip(draft.internal?.vip, network, builtAs);
+  yield* checkInternalAddress("internal.vip", draft.internal?.vip, network, builtAs);
+  yield* checkInternalAddress("internal.gateway", draft.internal?.gateway, network, builtAs);
+  if (network) yield* checkInternalGateway(draft, network, builtAs ?? network);
   return network;
 }
 
@@ -72,27 +80,59 @@ function* checkOriginalInternalSubnet(
   return undefined;
 }
 
-function* checkInternalVip(
+function* checkInternalGateway(
+  { internal, external, machines }: PartialStackFile,
+  network: Network,
+  builtAs: Network,
+): Generator<Problem> {
+  const path = "internal.gateway";
+  const gateway = parseIp(internal?.gateway ?? "");
+  if (!gateway) return;
+  const [first, last] = SERVER_OFFSETS.map((offset) => nthIp(builtAs, offset)) as [Ip, Ip];
+  if (gateway.value === parseIp(internal?.vip ?? "")?.value)
+    yield { path, cause: "is the same address as `internal.vip`", hint: "give `internal.vip` another address" };
+  else if (gateway.value >= first.value && gateway.value <= last.value)
+    yield {
+      path,
+      cause: `is between ${formatIp(first)} and ${formatIp(last)}, which are reserved for servers`,
+      hint: "use the first or the last host address of the network",
+    };
+  if (machines?.source !== "openstack") return;
+  if (external?.routed !== true)
+    yield {
+      path,
+      cause: "needs a router, which a cluster in OpenStack has only with `external.routed: true`",
+      hint: "remove this key, or use a routed network (see docs/routed-network.md)",
+    };
+  else if (builtAs.prefixLength > network.prefixLength)
+    yield {
+      path: "internal.cidr",
+      cause: "cannot be enlarged with `internal.gateway`, because Neutron's router serves only the original subnet",
+      hint: `set it back to ${formatNetwork(builtAs)}, or create a new stack with a larger network`,
+    };
+}
+
+function* checkInternalAddress(
+  path: string,
   text: string | undefined,
   network: Network | undefined,
   builtAs: Network | undefined,
 ): Generator<Problem> {
-  const path = "internal.vip";
-  const vip = yield* readHostAddress(path, text, "ipv4");
-  if (!vip || !network) return;
-  if (!networkContainsIp(network, vip)) {
+  const address = yield* readHostAddress(path, text, "ipv4");
+  if (!address || !network) return;
+  if (!networkContainsIp(network, address)) {
     yield {
       path,
-      cause: `${formatIp(vip)} is outside the internal network ${formatNetwork(network)}`,
+      cause: `${formatIp(address)} is outside the internal network ${formatNetwork(network)}`,
       hint: `use an address in ${formatNetwork(network)}, for example the first host address`,
     };
   }
-  yield* checkReservedAddress(path, vip, network);
+  yield* checkReservedAddress(path, address, network);
   // Neutron has one subnet for the original network and one for each doubling of its size. Each subnet has its own
   // network and broadcast address.
   for (const subnet of listNetworkExpansionSubnets(builtAs ?? network)) {
     if (!containsNetwork(network, subnet)) break;
-    if (subnet.prefixLength !== network.prefixLength) yield* checkReservedAddress(path, vip, subnet);
+    if (subnet.prefixLength !== network.prefixLength) yield* checkReservedAddress(path, address, subnet);
   }
 }
 

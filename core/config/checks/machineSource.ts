@@ -26,6 +26,7 @@ export const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
   ["external", "ipv6", "firstSubnet"],
   ["external", "ipv6", "slaac"],
   ["internal", "builtAs"],
+  ["internal", "gateway"],
   ["interfaces", "server"],
   ["secretVersions", "databasePassword"],
   ["secretVersions", "sshKey"],

@@ -139,7 +139,7 @@ export function nonAppServerIds({
       const roleKeys: Record<string, string> = servingDatacenterNames(datacenters).includes(name)
         ? { lb: "loadBalancers", db: "database" }
         : { witness: `datacenters.${name}` };
-      if (storage) roleKeys["storage"] = "storage";
+      if (storage && storage.nfs === undefined) roleKeys["storage"] = "storage";
       return [...Object.entries(roleKeys), ...storeKeys].map(([kind, key]) => [`${kind}-${name}`, key] as const);
     }),
   );

@@ -7,7 +7,7 @@ import { normalizeReleasePath } from "../../tiers/app/options";
 import { findReleasePathProblem } from "./appOptions";
 
 /** Validates `storage`, and the `shared` folders of the application groups. */
-export function* checkStorage(draft: PartialStackFile): Generator<Problem> {
+export function* checkStorage(draft: PartialStackFile, raw: Record<string, unknown>): Generator<Problem> {
   for (const [name, group] of sortedEntries(draft.appServers)) {
     if (!group?.shared) continue;
     yield* checkSharedFolders(name, group.shared);
@@ -20,6 +20,13 @@ export function* checkStorage(draft: PartialStackFile): Generator<Problem> {
   }
   const { storage, datacenters } = draft;
   if (!storage || !datacenters) return;
+  if (hasKey(storage, "nfs")) return yield* checkKeysBesideExport(Object.keys(raw["storage"] as object));
+  if (!hasKey(storage, "size"))
+    yield {
+      path: "storage.size",
+      cause: "is required, unless `storage.nfs` names an export of your own",
+      hint: "set the size in GiB, for example `size: 50`",
+    };
   const [all, serving] = [sortedKeys(datacenters), servingDatacenterNames(datacenters)];
   if (all.length < 3)
     yield {
@@ -41,6 +48,15 @@ export function* checkStorage(draft: PartialStackFile): Generator<Problem> {
       path: "storage.backup",
       cause: "enables backups, but no backup destination is configured",
       hint: "add `ha-cluster:backup` (see docs/backups.md), or remove this key",
+    };
+}
+
+function* checkKeysBesideExport(keys: readonly string[]): Generator<Problem> {
+  for (const key of keys.filter((each) => each !== "nfs"))
+    yield {
+      path: formatKeyPath(["storage", key]),
+      cause: "applies only to ha-cluster's storage servers, and a cluster with `storage.nfs` has none",
+      hint: key === "backup" ? "remove it, and back up the export on your NFS server" : "remove it, or remove `nfs`",
     };
 }
 

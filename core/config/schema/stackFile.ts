@@ -191,8 +191,15 @@ const internalNetworkSchema = z
       limits: "/25 or larger; must not overlap `external.ipv4.cidr`",
     }),
     vip: text("an IPv4 address of the internal network", "198.51.100.1").register(docs, {
-      description: "The servers' default gateway, and the address at which applications reach the database",
+      description:
+        "The address at which applications reach the database. Without `gateway`, it is also the servers' default gateway",
       limits: "inside `cidr`, but not its first or last address, or a server's address",
+    }),
+    gateway: text("an IPv4 address of the internal network", "198.51.100.254").optional().register(docs, {
+      description:
+        "The address of a [router for outgoing connections](outgoing-connections.md): your own on dedicated hosts, or the cluster's Neutron router with `external.routed`",
+      default: "the load balancers route, at `vip`",
+      limits: "inside `cidr`, but not at the offsets 7 to 30; cannot be changed after creation",
     }),
     builtAs: text("the IPv4 network that the cluster was first deployed with", "198.51.100.0/25")
       .optional()

@@ -4,6 +4,7 @@ import { formatNameList, formatKeyPath } from "../../config/schema/messages";
 import { parseNetworkOrThrow } from "../../plan/addresses";
 import type { Plan, PlannedAppServer } from "../../plan/plan";
 import { rootSecretFingerprintOf } from "../../plan/versions";
+import { INTERNAL_GATEWAY_FILE } from "../../render/system";
 import type { Change } from "../change";
 import type { Deployed } from "../../state/deployed";
 import { DATABASE_ENGINES } from "../../tiers/database/engines";
@@ -49,6 +50,21 @@ export function checkFrontNetworkUnchanged({ external }: Plan, { routed }: Deplo
   if (routed?.ipv6Prefix && external.ipv6 && routed.ipv6Prefix !== external.ipv6.prefix)
     return refuse("external.ipv6.prefix", routed.ipv6Prefix, "first remove `external.ipv6` and run `pulumi up`");
   return [];
+}
+
+/** Refuses to add, move or remove the router, which would cut servers off until the rollout reaches them. */
+export function checkInternalGatewayUnchanged({ internal }: Plan, deployed: Deployed): Problem[] {
+  const configs = deployed.servers.flatMap((each) => listPossiblyDeployedConfigs(each, deployed));
+  const gateways = configs.map((config) => config.readList(INTERNAL_GATEWAY_FILE).at(0));
+  if (gateways.every((each) => each === internal.gateway)) return [];
+  const current = gateways.find((each) => each !== internal.gateway);
+  return [
+    {
+      path: "internal.gateway",
+      cause: `cannot be changed, and the cluster was created ${current === undefined ? "without it" : `with ${current}`}`,
+      hint: `${current === undefined ? "remove it" : `set it back to ${current}`}, or create a new stack`,
+    },
+  ];
 }
 
 /**

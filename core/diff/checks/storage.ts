@@ -2,7 +2,7 @@ import type { Problem } from "../../config/problems";
 import { formatKeyPath, formatNameList } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
 import type { StoragePlan } from "../../plan/servers";
-import { SHARED_FOLDERS_FILE } from "../../tiers/app/render/sharedFolders";
+import { SHARED_FOLDERS_FILE, sharedMountSourceOf } from "../../tiers/app/render/sharedFolders";
 import type { Change } from "../change";
 import type { Deployed } from "../../state/deployed";
 import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
@@ -10,12 +10,14 @@ import { datacenterOf } from "./departures";
 
 /** Refuses changes that would lose the shared files, or cut off the applications that use them. */
 export function* checkStorageChange(
-  { storage }: Plan,
+  plan: Plan,
   deployed: Deployed,
   change: Change,
   mayDelete: readonly string[],
 ): Generator<Problem> {
+  const { storage, nfsExport } = plan;
   const { volumeSizes } = deployed;
+  yield* checkMountSources(plan, deployed, change);
   if (!volumeSizes) return;
   if (storage) {
     yield* checkExportRemoval(deployed, change);
@@ -24,9 +26,24 @@ export function* checkStorageChange(
   } else if (!mayDelete.includes("storage"))
     yield {
       path: "storage",
-      cause: "was removed from the stack file, so its volumes would be deleted with all shared files",
-      hint: "put it back in the stack file. To delete the storage, add `ha-cluster:mayDelete: [storage]`",
+      cause: `${nfsExport === undefined ? "was removed from the stack file" : "now names an NFS export"}, so its volumes would be deleted with all shared files`,
+      hint: `${nfsExport === undefined ? "put it back in the stack file" : "copy the files to the export first (see docs/storage.md)"}. To delete the storage, add \`ha-cluster:mayDelete: [storage]\``,
     };
+}
+
+/** A group that changed its mount during a rollout would lose sight of its files, and write to two places at once. */
+function* checkMountSources(plan: Plan, deployed: Deployed, { kept }: Change): Generator<Problem> {
+  for (const { planned, current } of kept) {
+    if (planned.role !== "app-server" || !planned.shared?.length) continue;
+    const wanted = sharedMountSourceOf(planned, plan);
+    for (const { sharedMountSource: mounted } of listPossiblyDeployedConfigs(current, deployed))
+      if (mounted !== undefined && mounted !== wanted)
+        yield {
+          path: "storage.nfs",
+          cause: `would switch the group ${planned.group} from ${mounted} to ${wanted} while it uses its shared folders, and without their files`,
+          hint: "restore `storage`, copy the files, and run `pulumi up` with `shared: []` before you switch. See docs/storage.md",
+        };
+  }
 }
 
 /** Storage servers are updated before application servers, so a group must stop using its export in an earlier run. */

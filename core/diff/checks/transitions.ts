@@ -154,7 +154,7 @@ function configKeyForTwoStepChange(
   plan: Plan,
   { endpoints, readers, gateways, previousAddresses, adverts }: RolloutOverrides,
 ): string {
-  if (gateways.length > 0) return "internal.vip";
+  if (gateways.length > 0 || endpoints.some(({ address }) => address !== plan.internal.vip)) return "internal.vip";
   if (endpoints.length > 0) return "database.port";
   if (readers) return "database.readPort";
   const [former] = Object.values(previousAddresses).flat();

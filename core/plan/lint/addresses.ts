@@ -26,6 +26,8 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
     ["external.ipv4.gateway", spec.external.ipv4.gateway, "the provider's gateway"],
     ["external.ipv6.gateway", spec.external.ipv6?.gateway, "the provider's gateway"],
     ["internal.vip", spec.internal.vip, "the internal VIP"],
+    ["internal.gateway", spec.internal.gateway, "the router"],
+    ["storage.nfs", spec.nfsExport?.split(":")[0], "the NFS server"],
     ...spec.vips.flatMap((vip): [string, string | undefined, string][] => [
       [`vips.${vip.name}.ipv4`, vip.ipv4, "a VIP"],
       [`vips.${vip.name}.ipv6`, vip.ipv6, "a VIP"],

@@ -60,7 +60,10 @@ export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
     vrrpInstanceName: "INTERN",
     prefixLength: HOST_PREFIX_LENGTH.ipv4,
   };
-  const forwardedRanges = ALL_UNICAST_RANGES.map((address) => ({ path: "internal.cidr", address }));
+  const forwardedRanges =
+    spec.internal.gateway === undefined
+      ? ALL_UNICAST_RANGES.map((address) => ({ path: "internal.cidr", address }))
+      : [];
   yield* checkEachLoadBalancer(planned, function* (node) {
     yield* checkAddressPairs("external", node.externalPairs, externalVips, spec.external.vipRanges);
     yield* checkAddressPairs("internal", node.internalPairs, [internalVip, ...forwardedRanges]);

@@ -7,6 +7,7 @@ import {
   fieldDescriptions,
   flavorSchema,
   imageSchema,
+  patternStringSchema,
   perDatacenterSchema,
   text,
   wholeNumber,
@@ -14,11 +15,19 @@ import {
 
 const MAX_SIZE_GIB = 16384;
 
+const NFS_EXPORT_PATTERN = /^[A-Za-z0-9][A-Za-z0-9.-]*:\/[\w.@+=/-]*$/;
+
 export const storageSchema = z
   .strictObject({
-    size: wholeNumber("a size in GiB", 1, MAX_SIZE_GIB, 50).register(docs, {
+    nfs: patternStringSchema(NFS_EXPORT_PATTERN, "an NFS export, as HOST:/PATH", "nas.example.com:/export/acme")
+      .optional()
+      .register(docs, {
+        description: "[Your own NFS export](storage.md#use-your-own-nfs-server), instead of storage servers",
+        limits: "a host name or an IPv4 address; NFS version 4; no other key under `storage`",
+      }),
+    size: wholeNumber("a size in GiB", 1, MAX_SIZE_GIB, 50).optional().register(docs, {
       description: "The size of each of the two Cinder volumes, in GiB",
-      default: "**required** with `storage`",
+      default: "**required** without `nfs`",
       limits: "can only grow",
     }),
     datacenters: z
@@ -60,6 +69,10 @@ const VOLUME_SETTING_EFFECT = defineStackKeyEffect(
 
 /** What changing each stack file key under `storage` does to a running cluster. */
 export const STORAGE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
+  "storage.nfs": defineStackKeyEffect(
+    "refused",
+    "The export can change only while no group has shared folders, and no files are copied. See [Move the files to other storage](storage.md#move-the-files-to-other-storage)",
+  ),
   "storage.size": defineStackKeyEffect(
     "reload",
     "The volumes and the file system grow while they are in use. A smaller size is refused",

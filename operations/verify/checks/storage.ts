@@ -165,9 +165,15 @@ export function hasSharedFolders(machine: DeployedMachine): boolean {
 }
 
 /** Checks the NFS mount of an application server with shared folders. */
-export function checkNfsMount({ name }: DeployedMachine, { nfsMount }: MachineFacts): Finding[] {
+export function checkNfsMount(machine: DeployedMachine, { nfsMount }: MachineFacts): Finding[] {
   if (nfsMount === undefined || nfsMount === "mounted") return [];
-  const hint = `fix any findings for the storage servers first, then see journalctl -k on ${name}`;
+  const { name } = machine;
+  const { nfsExport } = filesOf(machine);
+  const firstStep =
+    nfsExport === undefined
+      ? "fix any findings for the storage servers"
+      : `check that your NFS server offers ${nfsExport}`;
+  const hint = `${firstStep} first, then see journalctl -k on ${name}`;
   const finding = createDrift(name, "NFS mount", `mounted at ${SHARED_MOUNT_POINT}`, nfsMount, hint);
   return [nfsMount === "missing" ? createRedeployFinding("config", finding) : finding];
 }

@@ -8,6 +8,7 @@ set -eu
 
 SHARED_FOLDERS_FILE=/etc/ha-cluster/shared-folders # one path per line, relative to the release; absent if none is shared
 SHARED_MOUNT_POINT=/srv/app_shared
+SHARED_EXPORT_FILE=/etc/ha-cluster/nfs-export # EXPORT and FOLDER; exists only with storage.nfs
 SHARED_UNIT=srv-app_shared # the name of the mount unit, and of the timer that retries it
 SHARED_ORIGINALS=/srv/app/before-sharing # the folders that symlinks replaced, as RELEASE/PATH with % for each / in PATH
 
@@ -18,12 +19,27 @@ is_shared_mount_missing() { [ -e $SHARED_FOLDERS_FILE ] && ! systemctl -q is-act
 
 shared_mount_storage() {
     [ -e $SHARED_FOLDERS_FILE ] || return 0
+    [ -n "$ROLLING_BACK" ] || prepare_group_folder
     keep_running_at_boot $SHARED_UNIT.mount
     update_running_unit $SHARED_UNIT.timer
     # A rollback must restore the application even if the storage is down.
     [ -z "$ROLLING_BACK" ] || return 0
-    wait_for 90 try_shared_mount || fail "cannot mount the shared storage at $SHARED_MOUNT_POINT. Check the storage servers with ha-cluster verify.
+    wait_for 90 try_shared_mount || fail "cannot mount the shared storage at $SHARED_MOUNT_POINT. For the cause, run: ha-cluster verify
 $(recent_logs $SHARED_UNIT.mount)"
+}
+
+# Creates the group's folder on the operator's export, and tests that the application can write there. The temporary
+# mount is in a private namespace, so it ends with the command.
+prepare_group_folder() {
+    local share folder errors
+    [ -e $SHARED_EXPORT_FILE ] && is_shared_mount_missing || return 0
+    share=$(setting $SHARED_EXPORT_FILE EXPORT) folder=$(setting $SHARED_EXPORT_FILE FOLDER)
+    # shellcheck disable=SC2016 # expanded by the inner shells
+    errors=$(timeout -s KILL 60 unshare --mount sh -ec 'mount -t nfs4 -o soft,retry=0,nosuid,nodev "$1" /mnt
+        setpriv --reuid=www-data --regid=www-data --clear-groups sh -ec "$3" sh "/mnt/$2"' \
+        sh "$share" "$folder" 'mkdir -p -m 0755 "$1"; rm "$(mktemp -p "$1")"' 2>&1 9>&-) ||
+        fail "storage.nfs: cannot write to $folder in $share: ${errors:-no response within 60 s}
+The server must offer NFS version 4 to this cluster's addresses, and let user ID 33 write there. See docs/storage.md."
 }
 
 try_shared_mount() { systemctl start $SHARED_UNIT.mount 2>/dev/null || { sleep 2 && return 1; }; }

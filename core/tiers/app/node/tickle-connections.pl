@@ -1,5 +1,5 @@
 #!/usr/bin/perl
-# Makes each of this server's connections to the internal VIP send an ACK every few seconds.
+# tickle-connections.pl [VIP]: makes each of this server's connections to the internal VIP send an ACK every few seconds.
 #
 # A client that waits for a result sends nothing, so it never learns that its load balancer is gone. The ACK is harmless
 # while a load balancer has the connection, and one that has taken over answers it with a reset. TCP keepalive would do
@@ -22,8 +22,9 @@ sub tickle_packet {
     return pack("CCnnnCCna4a4", 0x45, 0, 0, 0, 0, 64, $TCP, 0, $from, $to) . $segment;
 }
 
-# The internal VIP is this server's default gateway.
+# Without an argument, the internal VIP is this server's default gateway.
 sub find_vip {
+    return inet_aton($ARGV[0]) if @ARGV;
     open(my $routes, "<", "/proc/net/route") or return;
     my ($gateway) = map { /^\S+\t00000000\t(\w{8})\t/ } <$routes> or return;
     return pack("L", hex $gateway);

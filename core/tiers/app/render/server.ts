@@ -4,7 +4,7 @@ import { renderDeployKeyFiles } from "./deployKeys";
 import { BASE_SYSCTLS, UNSENT_DATA_SYSCTL } from "../../../render/network";
 import type { NftablesOptions } from "../../../render/nftables";
 import { HEALTH_CHECKS_FILE, HEALTH_SETTINGS_FILE, renderHealthCheckList, renderHealthSettings } from "./healthChecks";
-import { TICKLE_UNIT_FILE } from "./tickle";
+import { renderTickleUnit } from "./tickle";
 import {
   DATABASE_PASSWORD_FILE,
   renderEnvironmentFiles,
@@ -60,8 +60,8 @@ export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples
     file(HEALTH_CHECKS_FILE, renderHealthCheckList(plan.loadBalancers[0]!.haproxy, node)),
     file(HEALTH_SETTINGS_FILE, renderHealthSettings(plan.loadBalancers[0]!.haproxy, node)),
     ...renderAppHelperUnits(node),
-    ...(plan.database || plan.stores.length > 0 ? [TICKLE_UNIT_FILE] : []),
-    ...(plan.storage ? renderSharedFolderFiles(node, plan.storage.vip) : []),
+    ...(plan.database || plan.stores.length > 0 ? [renderTickleUnit(plan.internal.gateway && plan.internal.vip)] : []),
+    ...renderSharedFolderFiles(node, plan),
   ];
 }
 

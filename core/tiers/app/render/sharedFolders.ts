@@ -13,17 +13,37 @@ export const SHARED_MOUNT_POINT = "/srv/app_shared";
 /** systemd requires a mount unit to be named after its mount point. */
 const UNIT_NAME = SHARED_MOUNT_POINT.slice(1).replaceAll("/", "-");
 
+export const SHARED_MOUNT_UNIT_FILE = `/etc/systemd/system/${UNIT_NAME}.mount`;
+
+/** Exists only with `storage.nfs`. Tells shared-folders.sh which folder to create on which export. */
+export const NFS_EXPORT_FILE = "/etc/ha-cluster/nfs-export";
+
+/** What holds the shared folders: the cluster's own storage, or the operator's export. */
+interface SharedFolderSource {
+  storage?: { vip: string };
+  nfsExport?: string;
+}
+
+/** The NFS path that a server mounts. Each group has its own folder. */
+export function sharedMountSourceOf({ serversNamed }: AppServer, { storage, nfsExport }: SharedFolderSource): string {
+  return posix.join(nfsExport ?? `${storage!.vip}:${STORAGE_EXPORT_ROOT}`, serversNamed);
+}
+
 /** Renders the list of shared folders and the systemd units that mount them. Empty if the group shares no folder. */
-export function renderSharedFolderFiles(node: AppServer, vip: string): ConfigFile[] {
+export function renderSharedFolderFiles(node: AppServer, source: SharedFolderSource): ConfigFile[] {
   if (!node.shared?.length) return [];
+  const { nfsExport } = source;
   return [
     file(SHARED_FOLDERS_FILE, node.shared.map((folder) => `${folder}\n`).join("")),
-    file(`/etc/systemd/system/${UNIT_NAME}.mount`, renderMountUnit(node, vip)),
+    file(SHARED_MOUNT_UNIT_FILE, renderMountUnit(node, source)),
     file(`/etc/systemd/system/${UNIT_NAME}.timer`, RETRY_TIMER),
+    ...(nfsExport === undefined ? [] : [file(NFS_EXPORT_FILE, `EXPORT=${nfsExport}\nFOLDER=${node.serversNamed}\n`)]),
   ];
 }
 
-function renderMountUnit(node: AppServer, vip: string): string {
+function renderMountUnit(node: AppServer, source: SharedFolderSource): string {
+  // Many NFS appliances stop at version 4.1, so the client negotiates.
+  const version = source.nfsExport === undefined ? "vers=4.2," : "";
   const appUnits = listAppUnitPaths(node).map((path) => posix.basename(path));
   return `[Unit]
 Description=Shared folders of the application
@@ -32,12 +52,12 @@ Before=${appUnits.join(" ")}
 StartLimitIntervalSec=0
 
 [Mount]
-What=${vip}:${STORAGE_EXPORT_ROOT}/${node.serversNamed}
+What=${sharedMountSourceOf(node, source)}
 Where=${SHARED_MOUNT_POINT}
 Type=nfs4
 # lookupcache=positive makes a file that another server has just created visible immediately.
 # timeo=50 (5 s) makes the client reconnect soon after a failover.
-Options=vers=4.2,hard,timeo=50,lookupcache=positive,nosuid,nodev,nofail
+Options=${version}hard,timeo=50,lookupcache=positive,nosuid,nodev,nofail
 TimeoutSec=30
 
 [Install]

@@ -4,14 +4,15 @@ import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 export const TICKLE_SERVICE = "ha-cluster-tickle.service";
 
 /** The unit that lets an application server's waiting clients notice a failover; see tickle-connections.pl. */
-export const TICKLE_UNIT_FILE: ConfigFile = file(
-  `/etc/systemd/system/${TICKLE_SERVICE}`,
-  `[Unit]
+export function renderTickleUnit(vip?: string): ConfigFile {
+  return file(
+    `/etc/systemd/system/${TICKLE_SERVICE}`,
+    `[Unit]
 Description=Ends connections that a failed load balancer has left behind
 StartLimitIntervalSec=0
 
 [Service]
-ExecStart=${SERVER_SCRIPTS_DIR}/tickle-connections.pl
+ExecStart=${SERVER_SCRIPTS_DIR}/tickle-connections.pl${vip === undefined ? "" : ` ${vip}`}
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=CAP_NET_RAW
@@ -20,4 +21,8 @@ ${renderSystemdSandbox({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-c
 [Install]
 WantedBy=multi-user.target
 `,
-);
+  );
+}
+
+/** The unit for a server whose default gateway is the internal VIP. */
+export const TICKLE_UNIT_FILE = renderTickleUnit();

@@ -50,7 +50,7 @@ export function renderCluster({ stack, serverCount, shared }: ClusterSettings): 
   for (const node of plan.appServers)
     bundles[node.id] = bundleFiles([
       ...renderServerFiles(plan, node, nodeFiles.samples),
-      ...renderSharedFolderFiles(node, "198.51.100.201"),
+      ...renderSharedFolderFiles(node, { storage: { vip: "198.51.100.201" } }),
     ]);
   return {
     plan,

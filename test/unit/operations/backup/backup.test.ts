@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { createPlan } from "../../../../core/plan/plan";
+import { renderSharedFolderFiles } from "../../../../core/tiers/app/render/sharedFolders";
+import { dualStack, specOf } from "../../../support/specs";
 import {
   selectLatestBackups,
   parseBackups,
@@ -61,6 +64,25 @@ describe("choosing the server for a backup command", () => {
 
   test("contacts no server if the stack has no `backup` section", () =>
     assert.rejects(queryBackupNodes({ run: () => assert.fail("asked") }, MACHINES.slice(0, 2)), /has no backups/));
+
+  test("says why the shared folders are not backed up", async () => {
+    for (const [storage, message] of [
+      [{ nfs: "192.0.2.5:/export" }, /your NFS export 192\.0\.2\.5:\/export/],
+      [{ size: 10 }, /storage\.backup: true/],
+    ] as const) {
+      const plan = createPlan(specOf(dualStack({ storage, appServers: { app: { shared: ["uploads"] } } })));
+      const app = {
+        name: "app",
+        role: "app-server" as const,
+        files: renderSharedFolderFiles(plan.appServers[0]!, plan).map((file) => ({
+          ...file,
+          owner: "root:root",
+          part: "config" as const,
+        })),
+      };
+      await assert.rejects(queryBackupNodes({ run: () => assert.fail("asked") }, [app], "storage"), message);
+    }
+  });
 });
 
 describe("a restore", () => {

@@ -26,4 +26,6 @@ test("the parts of a front network are told apart from similar resources", () =>
   };
   for (const [type, inputs] of Object.entries(resources))
     assert.deepEqual(RESOURCE_MATCHERS[`openstack:networking/${type}`]!.find(inputs, cloud), ["own"], type);
+  const { find } = RESOURCE_MATCHERS["openstack:networking/routerInterface:RouterInterface"]!;
+  assert.deepEqual(find({ routerId: "router", portId: "own" }, cloud), ["own"]);
 });

@@ -21,9 +21,12 @@ import type { Spec } from "../../../../../core/config/spec";
 import { validate } from "../../../../../core/config/validate";
 import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../../../../core/plan/addresses";
 import { checkPlan } from "../../../../../core/plan/lint/check";
-import { createPlan, type Plan } from "../../../../../core/plan/plan";
+import { createPlan, listServers, type Plan } from "../../../../../core/plan/plan";
 import { scaledRunCount, fc } from "../../../../support/randomCases";
 import { dualStack, type RawStack } from "../../../../support/specs";
+import { checkInternalGatewayUnchanged } from "../../../../../core/diff/checks/identity";
+import { renderServerFiles } from "../../../../../core/render/files";
+import { filesOf } from "../../../../../core/state/ServerFiles";
 import { stateOf, toConfigs } from "../../../../support/state";
 import { NOW } from "../../plan/planMutations";
 import { SAMPLES } from "../../../../support/samples";
@@ -212,5 +215,67 @@ describe("a larger internal network", () => {
       checkPlan(full, createPlan(full), NOW).map(({ path }) => path),
       ["internal.cidr"],
     );
+  });
+});
+
+describe("internal.gateway", () => {
+  const [vip, gateway] = ["198.51.100.1", "198.51.100.126"];
+  const validateRouted = (internal: object) =>
+    validate(
+      {
+        ...dualStack({ nameservers: ["203.0.113.53"] }),
+        external: { routed: true, ipv4: { cidr: "192.0.2.0/24" } },
+        vips: { www: {} },
+        internal: { cidr: "198.51.100.0/25", vip, ...internal },
+      },
+      "dev",
+    );
+  const planWith = (internal: object): Plan => createPlan(validateRouted(internal).spec!);
+  const deploy = (internal: object) => parseDeployedState(stateOf(planWith(internal)));
+
+  test("replaces the load balancers as the way out", () => {
+    const plan = planWith({ gateway });
+    assert.deepEqual(checkPlan(validateRouted({ gateway }).spec!, plan, NOW), []);
+    for (const node of listServers(plan)) {
+      const files = renderServerFiles(plan, node, SAMPLES);
+      const text = files.map((each) => each.text).join("");
+      if (node.role === "load-balancer") {
+        assert.deepEqual(node.internalPairs, [vip]);
+        assert.doesNotMatch(text, / masquerade$/m);
+      } else assert.equal(filesOf({ files }).addresses[0]!.gateway, gateway);
+      if (node.role === "app-server") assert.ok(text.includes(`tickle-connections.pl ${vip}\n`));
+    }
+  });
+
+  test("cannot be added, moved or removed", () => {
+    for (const [before, now, hint] of [
+      [{}, { gateway }, /^remove it/],
+      [{ gateway }, {}, /back to 198\.51\.100\.126/],
+      [{ gateway }, { gateway: "198.51.100.2" }, /back to 198\.51\.100\.126/],
+    ] as const)
+      assert.match(checkInternalGatewayUnchanged(planWith(now), deploy(before))[0]!.hint, hint);
+  });
+
+  test("is never taken for an old VIP that the load balancers must keep", () => {
+    const deployed = deploy({ gateway });
+    const transitionsTo = (plan: Plan) => {
+      assert.deepEqual(checkInternalGatewayUnchanged(plan, deployed), []);
+      return computeClusterChange(plan, deployed, { mayDelete: [], mayReplace: [], mayRepair: [] }).transitions;
+    };
+    assert.deepEqual(transitionsTo(planWith({ gateway })), {});
+    const { gateways, endpoints } = transitionsTo(planWith({ gateway, vip: "198.51.100.2" }))["lb-dc1"]!.transition!;
+    assert.deepEqual([gateways, endpoints.map(({ address }) => address)], [[], [vip]]);
+  });
+
+  test("cannot be the VIP, be outside the network, or serve an enlarged network in OpenStack", () => {
+    for (const [internal, path] of [
+      [{ gateway: vip }, "internal.gateway"],
+      [{ gateway: "198.51.100.200" }, "internal.gateway"],
+      [{ gateway, cidr: "198.51.100.0/24", builtAs: "198.51.100.0/25" }, "internal.cidr"],
+    ] as const)
+      assert.deepEqual(
+        validateRouted(internal).problems.map((each) => each.path),
+        [path],
+      );
   });
 });

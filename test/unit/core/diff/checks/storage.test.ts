@@ -76,3 +76,29 @@ describe("changes to the shared storage", () => {
     /two runs/,
   );
 });
+
+describe("switching to or from an NFS export", () => {
+  const [own, nfs, otherNfs] = [{ size: 10 }, { nfs: "192.0.2.5:/export" }, { nfs: "192.0.2.5:/other" }];
+  const on = (storage: object, shared = ["uploads"], mayDelete: string[] = []) =>
+    dualStack({ storage, appServers: { app: { shared } }, mayDelete });
+
+  test("is allowed once nothing is mounted", () => {
+    for (const change of [
+      { now: on(nfs) },
+      { before: on(nfs), now: on({ nfs: `${nfs.nfs}/` }, ["uploads", "media"]) },
+      { before: on(nfs), now: dualStack() },
+      { before: on(nfs, []), now: on(own) },
+      { before: on(nfs, []), now: on(otherNfs) },
+      { before: on(own, []), now: on(nfs, ["uploads"], ["storage"]) },
+    ])
+      assert.deepEqual(findChangeProblems(change), []);
+  });
+
+  for (const [title, before, now] of [
+    ["from the storage servers, even with mayDelete", on(own), on(nfs, ["uploads"], ["storage"])],
+    ["to the storage servers", on(nfs), on(own)],
+    ["to another export", on(nfs), on(otherNfs)],
+  ] as const)
+    testRefusedChange(`while mounted: ${title}`, { before, now }, "storage.nfs", /without their files/, /shared: \[\]/);
+  testRefusedChange("without mayDelete", { before: on(own, []), now: on(nfs) }, "storage", /deleted/, /copy the files/);
+});
