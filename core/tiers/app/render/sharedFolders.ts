@@ -31,8 +31,8 @@ export function sharedMountSourceOf({ serversNamed }: AppServer, { storage, nfsE
 
 /** Renders the list of shared folders and the systemd units that mount them. Empty if the group shares no folder. */
 export function renderSharedFolderFiles(node: AppServer, source: SharedFolderSource): ConfigFile[] {
-  if (!node.shared?.length) return [];
-  const { nfsExport } = source;
+  const { storage, nfsExport } = source;
+  if (!node.shared?.length || (!storage && nfsExport === undefined)) return [];
   return [
     file(SHARED_FOLDERS_FILE, node.shared.map((folder) => `${folder}\n`).join("")),
     file(SHARED_MOUNT_UNIT_FILE, renderMountUnit(node, source)),
