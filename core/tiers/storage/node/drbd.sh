@@ -38,7 +38,7 @@ If \`ha-cluster status\` shows the other data node as UpToDate, or you do not ne
 
 # Creates the shared file system if this is the first deployment and both volumes are empty.
 drbd_create_file_system() {
-    local signatures
+    local signatures uuid
     [ -e "$DRBD_BOOTSTRAP_PERMIT" ] || return 0
     storage_poll 180 drbd_is_connected || fail "DRBD did not connect to the other data node within 180 s (state: $(drbd_state)). Check that server's errors, then run pulumi up again."
     # Two empty volumes need no initial sync.
@@ -46,7 +46,8 @@ drbd_create_file_system() {
     drbdadm primary shared
     signatures=$(drbd_list_signatures $DRBD_DEVICE)
     if [ -z "$signatures" ]; then
-        mkfs.ext4 -q -m 0 -E nodiscard $DRBD_DEVICE
+        uuid=$(storage_setting UUID)
+        mkfs.ext4 -q -m 0 -E nodiscard -U "${uuid:-random}" $DRBD_DEVICE
         drbd_reserve_space
         log "drbd: created the file system"
     fi
@@ -70,7 +71,7 @@ drbd_try_resize() { drbd_has_full_size || { drbdadm -- --assume-clean resize sha
 drbd_grow_file_system() {
     if ! storage_poll 120 drbd_try_resize; then
         ! drbd_is_syncing || fail "Cannot grow the DRBD device during a resync. Wait until \`ha-cluster status\` shows both data nodes as UpToDate, then run pulumi up again."
-        fail "Cannot grow the DRBD device. A data node's kernel may still report the old volume size. Reboot the storage servers with \`ha-cluster patch --reboot always\`, then run pulumi up again."
+        fail "Cannot grow the DRBD device. On dedicated hosts, enlarge both disks first. If a data node's kernel still reports the old size, reboot the storage servers with \`ha-cluster patch --reboot always\`, then run pulumi up again."
     fi
     resize2fs $DRBD_DEVICE >&2
 }
