@@ -19,9 +19,11 @@ import { DatabaseServer } from "./databaseServer";
 import { GroupIsolation } from "./groupIsolation";
 import { removeOldSshKeys } from "./login";
 import { LoadBalancer } from "./loadBalancer";
+import { DedicatedMachines } from "./machines/dedicated";
 import { ExistingMachines } from "./machines/existing";
 import type { MachineSource } from "./machines/machine";
 import { OpenStackMachines } from "./machines/openstack";
+import { OwnedMachines } from "./machines/owned";
 import type { FrontNetwork } from "./openstack/frontNetwork";
 import { acceptOldAndNewPasswords, lockFormerAccounts, revokeOldPasswords } from "./passwords";
 import { Protection } from "./protection";
@@ -32,6 +34,7 @@ import { declareInRolloutOrder } from "./rolloutOrder";
 import { Witness } from "./witness";
 import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/state/rolloutRecord";
 import { CLUSTER_TYPE } from "../core/state/resources";
+import { ownsServers } from "../core/base/machineSources";
 
 export interface ClusterArgs {
   plan: Plan;
@@ -101,7 +104,7 @@ export class Cluster extends pulumi.ComponentResource {
       }),
     };
 
-    const ready = machines instanceof OpenStackMachines ? this.prepareExistingServers(context, machines) : [];
+    const ready = machines instanceof OwnedMachines ? this.prepareExistingServers(context, machines) : [];
     const { balancers, databases, stores, apps } = declareInRolloutOrder(plan, args.change, ready, {
       declareConnectionDrainWait: (dependencies, loadBalancer: LoadBalancer | undefined) =>
         waitForOldConnections(context, loadBalancer?.ssh, parent, dependencies),
@@ -131,7 +134,7 @@ export class Cluster extends pulumi.ComponentResource {
 
     const keyRemovals: pulumi.Resource[] = [];
     const everything = [...machines.shared, ...balancers, ...databases, ...stores, ...apps];
-    if (machines instanceof OpenStackMachines) {
+    if (machines instanceof OwnedMachines) {
       const allServers = [...balancers, ...databases, ...stores, ...apps];
       const revoked = revokeOldPasswords(context, machines, balancers, parent, [...databases, ...stores, ...apps]);
       // Revoking a password may restart a database, so the accounts are locked afterwards.
@@ -144,7 +147,7 @@ export class Cluster extends pulumi.ComponentResource {
       );
       everything.push(...keyRemovals);
     }
-    const protect = args.isProtected === true || (plan.source === "openstack" && !args.mayDestroy);
+    const protect = args.isProtected === true || (ownsServers(plan) && !args.mayDestroy);
     this.done = new Protection(
       `${name}-protection`,
       { protect, everything, rollout: args.begun.number - (args.inPart === true ? 1 : 0) },
@@ -165,7 +168,7 @@ export class Cluster extends pulumi.ComponentResource {
    * Declares the steps that run on deployed servers before any gets its final configuration: draining removed servers,
    * adding new passwords, and installing temporary configuration files.
    */
-  private prepareExistingServers(context: ClusterContext, machines: OpenStackMachines): PrerequisiteResources {
+  private prepareExistingServers(context: ClusterContext, machines: OwnedMachines): PrerequisiteResources {
     const connect: ConnectToDeployedServer = ({ id, user }, route) => machines.connectionTo(id, route, user);
     const decommissioned = decommissionDepartingServers(context.change, connect, { parent: this });
     // When the internal network grows, the security groups must allow the new range before servers in that range
@@ -186,6 +189,8 @@ export class Cluster extends pulumi.ComponentResource {
     switch (plan.source) {
       case "openstack":
         return new OpenStackMachines(name, plan, change, { number: begun.number, inPart }, secrets, this, front);
+      case "dedicated":
+        return new DedicatedMachines(name, plan, change, inPart, secrets, this);
       case "existing":
         if (givenSecrets.sshPrivateKey === undefined) throw new Error("existing hosts require an SSH private key");
         return new ExistingMachines(plan, givenSecrets.sshPrivateKey, nodeFiles.samples);

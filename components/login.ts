@@ -9,14 +9,16 @@ import { prependHostKeyToScript, RUN_STDIN, buildHostKeyScriptCommand } from "./
 import { jumpHostDatacenterOf } from "../core/plan/servers";
 import { parseSshUserAndKeyVersions } from "../core/state/login";
 import { declareOneTimeCommand, SSH_CONNECT_ATTEMPTS } from "./remote";
+import { hasCloud } from "../core/base/machineSources";
 
-/** Returns `dependencies`, but resolves only after the server has replaced its first-boot host key with the permanent one. */
+/** Returns what a push depends on, but resolves only after the server has replaced its first-boot host key with the permanent one. */
 export function afterHostKeyInstalled(
   id: string,
-  { ssh, firstHostKey }: Pick<Machine, "ssh" | "firstHostKey">,
-  { secrets, nodeFiles }: ClusterContext,
-  dependencies: pulumi.Resource[],
+  { ssh, firstHostKey, prerequisites = [] }: Pick<Machine, "ssh" | "firstHostKey" | "prerequisites">,
+  { plan, secrets, nodeFiles }: ClusterContext,
+  others: pulumi.Resource[],
 ): pulumi.Input<pulumi.Resource[]> {
+  const dependencies = [...others, ...prerequisites];
   if (!firstHostKey || pulumi.runtime.isDryRun()) return dependencies;
   const urns = dependencies.map(({ urn }) => urn);
   return pulumi.output({ firstKey: firstHostKey, ssh, urns }).apply(async ({ firstKey, ssh }) => {
@@ -27,7 +29,7 @@ export function afterHostKeyInstalled(
       { waits: createSshWaitLogger(id) },
     ).catch((error: unknown) => {
       throw new pulumi.RunError(
-        `${id}: ${(error as Error).message}\nNothing was pushed to this server. Check its boot log with \`openstack console log show\`, and that \`ssh.allowedFrom\` includes this machine. Then run \`pulumi up\` again`,
+        `${id}: ${(error as Error).message}\nNothing was pushed to this server. Check its ${hasCloud(plan) ? "boot log with `openstack console log show`" : "console"}, and that \`ssh.allowedFrom\` includes this machine. Then run \`pulumi up\` again`,
       );
     });
     return dependencies;

@@ -5,7 +5,7 @@ import type { SecretVersion } from "../core/plan/versions";
 import type { ClusterContext, PrerequisiteResources } from "./context";
 import type { ConnectToDeployedServer } from "./decommission";
 import type { LoadBalancer } from "./loadBalancer";
-import type { OpenStackMachines } from "./machines/openstack";
+import type { OwnedMachines } from "./machines/owned";
 import type { SshConnection } from "./machines/machine";
 import { withTimeout, declareOneTimeCommand } from "./remote";
 import { renderAcceptedPasswords } from "../core/tiers/store/render/files";
@@ -55,7 +55,7 @@ export function acceptOldAndNewPasswords(
 /** Last step of a password rotation: revokes the old passwords once all applications have the new one. */
 export function revokeOldPasswords(
   context: ClusterContext,
-  machines: OpenStackMachines,
+  machines: OwnedMachines,
   balancers: readonly LoadBalancer[],
   opts: { parent: pulumi.Resource },
   dependencies: PrerequisiteResources,
@@ -83,7 +83,7 @@ export function revokeOldPasswords(
 /** Locks the database accounts that no group uses any more. Until `dependencies` complete, an application still may. */
 export function lockFormerAccounts(
   { plan, change }: ClusterContext,
-  machines: OpenStackMachines,
+  machines: OwnedMachines,
   balancers: readonly LoadBalancer[],
   opts: { parent: pulumi.Resource },
   dependencies: PrerequisiteResources,

@@ -90,7 +90,7 @@ export function prepareConfigPush(
 ): PreparedConfigPush {
   const sudo = sudoPrefix(args.machine.ssh);
   const scripts = installScripts(name, args, opts, dependencies);
-  const adoption = adoptExistingHost(name, args, { ...opts, dependsOn: [scripts] });
+  const adoption = adoptHost(name, args, { ...opts, dependsOn: [scripts] });
   const ready = adoption ? [scripts, adoption] : [scripts];
   const secrets = declareRemoteCommand(
     `${name}-secrets`,
@@ -168,11 +168,10 @@ function allowServerToBootstrapCluster(
 }
 
 /**
- * Makes an existing host save its original configuration before ha-cluster manages it, and restore that
- * configuration when the stack is destroyed. The resource is never replaced, because deleting the old resource would
- * trigger the restore.
+ * Prepares a host that ha-cluster did not create, and releases it when it is removed or the stack is destroyed. The
+ * resource is never replaced, because deleting the old resource would release the host.
  */
-function adoptExistingHost(
+function adoptHost(
   name: string,
   args: ServerDeploymentArgs,
   opts: pulumi.CustomResourceOptions,
@@ -180,12 +179,13 @@ function adoptExistingHost(
   const { adoption, ssh } = args.machine;
   if (adoption === undefined) return undefined;
   const sudo = sudoPrefix(ssh);
-  const script = formatPushStep(name, "adoption", "/opt/ha-cluster/adopt.sh", args);
-  // leave.sh deletes itself last, so it may be missing when an interrupted `pulumi destroy` is repeated.
-  const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${withTimeout("/opt/ha-cluster/leave.sh")}`;
+  const script = formatPushStep(name, "adoption", `/opt/ha-cluster/${adoption.script}`, args);
+  const releaseScript = `/opt/ha-cluster/${adoption.releaseScript}`;
+  // The script deletes itself last, so it may be missing when an interrupted `pulumi destroy` is repeated.
+  const releaseCommand = `[ ! -e ${releaseScript} ] || ${sudo}${withTimeout(releaseScript)}`;
   return declareRemoteCommand(
     `${name}-adoption`,
-    { script, stdin: adoption, onDelete: releaseCommand },
+    { script, stdin: adoption.stdin, onDelete: releaseCommand },
     args.machine,
     opts,
   );

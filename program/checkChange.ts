@@ -4,6 +4,7 @@ import {
   type CloudFacts,
   type OperatorOverrides,
   matchServers,
+  NO_CLOUD_FACTS,
 } from "../core/diff/change";
 import { checkPasswordRotation } from "../core/diff/checks/secrets";
 import { checkZoneCapacity } from "../core/diff/checks/zones";
@@ -27,6 +28,7 @@ import { firstProblemPerPath } from "../core/config/problems";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import { failOnProblems, failUnlessPreview, logWarnings } from "./report";
+import { checkDedicatedChange } from "./dedicated/checkDedicatedChange";
 
 /** The difference between the plan and the deployed state, after all read-only checks have passed. */
 export interface ValidatedClusterChange {
@@ -46,6 +48,8 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   const { plan, secrets, deployed } = stack;
   const { isRecoveryRun, openCloudSession } = options;
   const intent = readOperatorIntent(stack, options);
+  if (plan.source === "dedicated")
+    return { ...(await checkDedicatedChange(stack, plan, intent, options)), cloud: NO_CLOUD_FACTS, newAddresses: [] };
   const { cloud, problems: cloudProblems } = await queryCloudFacts(stack, intent, options);
   const change = computeClusterChange(plan, deployed, intent, cloud);
   const changeWithFaults = await withNovaFaults(change, openCloudSession);

@@ -10,6 +10,7 @@ import type { ValidatedClusterChange } from "./checkChange";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import { failOnProblems, logWarnings } from "./report";
+import { hasCloud } from "../core/base/machineSources";
 
 export interface ChangeReadyToDeploy extends ValidatedClusterChange {
   /**
@@ -20,7 +21,8 @@ export interface ChangeReadyToDeploy extends ValidatedClusterChange {
 
 /**
  * Makes the OpenStack changes that are not Pulumi resources: tests for free IP addresses and zone capacity, adds new
- * addresses to the load balancers' ports, and records this deployment in Nova. Does nothing in a read-only run.
+ * addresses to the load balancers' ports, and records this deployment in Nova. Does nothing in a read-only run,
+ * or without a cloud.
  *
  * @returns the diff, with server moves ordered by the capacity that was found
  */
@@ -29,7 +31,7 @@ export async function prepareCloud(
   diff: ValidatedClusterChange,
   options: RunOptions,
 ): Promise<ChangeReadyToDeploy> {
-  if (options.isReadOnly) return diff;
+  if (options.isReadOnly || !hasCloud(stack.plan)) return diff;
   const { plan, deployed } = stack;
   const { openCloudSession } = options;
   failOnProblems(await probeAddresses(plan, diff.newAddresses, openCloudSession));
@@ -42,6 +44,6 @@ export async function prepareCloud(
   failOnProblems([...capacity.problems, ...firstProblemPerPath(checkZoneCapacity(change, cloud))]);
 
   failOnProblems(await addPortAddresses(plan, change, openCloudSession));
-  if (plan.source === "openstack") void watchServerFailures(change, openCloudSession, logWarnings);
+  void watchServerFailures(change, openCloudSession, logWarnings);
   return { ...diff, change, cloud, runNote: await diff.history.recordRunInCloud() };
 }

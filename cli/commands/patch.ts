@@ -25,6 +25,7 @@ import { printAndReturnExitCode, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withOperationLock } from "../withOperationLock";
 import { getAppGroupName } from "../../core/state/ServerFiles";
+import { isOwnedMachine } from "../../core/state/inventory";
 
 interface PatchOptions extends StackSelection {
   only?: string[];
@@ -84,7 +85,7 @@ async function runPatchSubcommand(options: PatchOptions, args: string[]): Promis
 /** Returns the reason why this stack cannot be patched, if there is one. */
 function findReasonToRefusePatching(stackName: string, { machines }: DeployedCluster): string | undefined {
   if (machines.length === 0) return notDeployedMessage(stackName);
-  if (machines.some(({ isCloudServer }) => !isCloudServer))
+  if (!machines.every(isOwnedMachine))
     return `Cannot patch stack ${stackName}: it uses existing hosts, whose updates ha-cluster does not manage. Update them with your own tools.`;
   const outdated = machines.filter(
     ({ scripts, files }) =>

@@ -19,7 +19,7 @@ export interface SshServer {
 const FIRST_BOOT_KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
 
 /** A new server may still present the temporary host key from its user data. */
-type PoolConnection = RecordedSshConnection & { firstBootFingerprint?: string };
+export type PoolConnection = RecordedSshConnection & { firstBootFingerprint?: string; proxy?: PoolConnection };
 
 /**
  * SSH connections inside this process, for the Pulumi program and the operation lock. Unlike those of an `SshClient`,

@@ -41,11 +41,11 @@ export class ExistingMachines implements MachineSource {
     );
   }
 
-  private machine({ login, jump }: ExistingHost, adoption: string): Machine {
+  private machine({ login, jump }: ExistingHost, settings: string): Machine {
     return {
       id: login.hostKey,
       ssh: { ...this.connectionTo(login), ...(jump && { jump: this.connectionTo(jump) }) },
-      adoption,
+      adoption: { script: "adopt.sh", stdin: settings, releaseScript: "leave.sh" },
     };
   }
 

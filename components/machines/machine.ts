@@ -20,15 +20,17 @@ export interface SshConnection {
   jump?: SshConnection;
 }
 
-/** A server that configuration can be pushed to: either created in the cloud or an existing host. */
+/** A server that configuration can be pushed to: created in the cloud, or a dedicated or existing host. */
 export interface Machine {
-  /** The Nova server ID, or the host key of an existing host. When the ID changes, all files are uploaded again. */
+  /** The Nova server ID, or the host key that a host came with. When the ID changes, all files are uploaded again. */
   id: pulumi.Input<string>;
   ssh: SshConnection;
   /** The Cinder ID of the server's attached data volume, if it has one. */
   volumeId?: pulumi.Output<string>;
-  /** The standard input of adopt.sh, which prepares an existing host to be managed. Absent for a cloud server. */
-  adoption?: string;
+  /** The scripts that prepare a host to be managed, and release it again. Absent for a cloud server. */
+  adoption?: { script: string; stdin: string; releaseScript: string };
+  /** The steps that must complete before a push. A cloud server needs none, because its `id` waits for them. */
+  prerequisites?: pulumi.Resource[];
   /** The fingerprint of the temporary SSH host key from cloud-init, if the server may still be using that key. */
   firstHostKey?: pulumi.Output<string | undefined>;
 }
@@ -36,7 +38,7 @@ export interface Machine {
 /** Given the connection to a server, declares the steps that must complete before the server is stopped. */
 export type BeforeServerStopHook = (ssh: SshConnection) => pulumi.Resource[];
 
-/** Supplies a cluster's servers, by creating them in OpenStack or by connecting to existing hosts. */
+/** Supplies a cluster's servers, by creating them in OpenStack or by connecting to hosts. */
 export interface MachineSource {
   /** The private SSH key, marked secret. */
   readonly clientKey: pulumi.Output<string>;

@@ -1,14 +1,8 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { FloatingIps } from "../../core/config/spec";
 import type { Change } from "../../core/diff/change";
 import { changesLoadBalancerAddresses } from "../../core/diff/transitions";
-import {
-  type InternalServer,
-  listInternalServers,
-  type CloudPlan,
-  type PlannedLoadBalancer,
-} from "../../core/plan/plan";
+import { type InternalServer, type CloudPlan, type PlannedLoadBalancer } from "../../core/plan/plan";
 import { planServerGroups } from "../../core/plan/serverGroups";
 import type { Server } from "../../core/plan/servers";
 import type { DerivedSecrets } from "../../core/secrets/derive";
@@ -18,14 +12,13 @@ import type { FrontNetwork } from "../openstack/frontNetwork";
 import { Networks } from "../openstack/networks";
 import { SecurityGroups } from "../openstack/securityGroups";
 import { NovaServer, type PortArgs } from "../openstack/server";
-import type { BeforeServerStopHook, SshConnection, Machine, MachineSource } from "./machine";
+import type { BeforeServerStopHook, SshConnection, Machine } from "./machine";
 import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall";
 import type { PlannedAndDeployedServer } from "../../core/diff/matched";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login";
+import { OwnedMachines } from "./owned";
 
 /** Servers created in OpenStack, with the networks, security groups and keys that they need. */
-export class OpenStackMachines implements MachineSource {
-  readonly clientKey: pulumi.Output<string>;
+export class OpenStackMachines extends OwnedMachines<CloudPlan> {
   readonly shared: pulumi.Resource[];
   private readonly networks: Networks;
   private readonly securityGroups: SecurityGroups;
@@ -34,14 +27,15 @@ export class OpenStackMachines implements MachineSource {
 
   constructor(
     name: string,
-    private readonly plan: CloudPlan,
+    plan: CloudPlan,
     private readonly change: Change,
     /** The sequence number of this `pulumi up`, and whether it uses `--target` and so configures no server. */
     private readonly run: { number: number; inPart: boolean },
-    private readonly secrets: DerivedSecrets,
+    secrets: DerivedSecrets,
     parent: pulumi.Resource,
     private readonly front?: FrontNetwork,
   ) {
+    super(plan, secrets);
     // A first deployment creates the load balancers' external ports early, to fail fast if an IP address is in use.
     const addressed = pulumi.output(change.isFirstDeployment ? waitForResourceCreation(this.externalPorts) : undefined);
     const { enablesPortSecurity } = change;
@@ -50,14 +44,11 @@ export class OpenStackMachines implements MachineSource {
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
     this.serverGroups = declareServerGroups(plan, { parent, dependsOn: addressed.apply(() => after) });
     this.shared = [this.networks, this.securityGroups, ...(front ? [front] : [])];
-    this.clientKey = pulumi.secret(secrets.clientKey().privateKey);
   }
 
   /** Complete only after the load balancers are declared, because it includes their floating IPs. */
   get knownHosts(): pulumi.Output<string[]> {
-    return pulumi
-      .output(this.front?.floatingIps ?? {})
-      .apply((floatingIps) => knownHostsLines(this.plan, this.secrets, floatingIps));
+    return pulumi.output(this.front?.floatingIps ?? {}).apply((floatingIps) => this.listKnownHosts(floatingIps));
   }
 
   loadBalancer(
@@ -109,20 +100,6 @@ export class OpenStackMachines implements MachineSource {
     const ssh = this.connectionTo(node.id, { host: node.internal, ...(jump && { jump }) });
     const vips = node.role === "storage" && node.volume ? [this.plan.storage!.vip] : [];
     return this.declareServer(node, [this.internalPort(firewallZoneOf(node), node, vips)], ssh, before, parent);
-  }
-
-  /**
-   * @param login the server's current SSH user and key versions, if they differ from the stack file; see
-   * core/diff/logins.ts
-   */
-  connectionTo(
-    id: string,
-    route: Pick<SshConnection, "host" | "jump">,
-    login = formatSshUserAndKeyVersions(this.plan),
-  ): SshConnection {
-    const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(login);
-    const { publicKey: hostKey } = this.secrets.hostKey(id, hostKeys);
-    return { ...route, user, login, hostKey, privateKey: this.secrets.clientKey(sshKey).pkcs8 };
   }
 
   private internalPort(zone: FirewallZone, node: Server, allowedAddresses: string[]): PortArgs {
@@ -225,18 +202,4 @@ function declareServerGroups(
       return members.map(({ id }) => [id, group.id] as const);
     }),
   );
-}
-
-function knownHostsLines(plan: CloudPlan, secrets: DerivedSecrets, floatingIps: FloatingIps): string[] {
-  const names = [
-    ...plan.loadBalancers.map(({ id, external }) => ({
-      id,
-      addresses: [floatingIps[external.ipv4] ?? external.ipv4, external.ipv6],
-    })),
-    ...listInternalServers(plan).map(({ id, internal }) => ({ id, addresses: [internal] })),
-  ];
-  return names.map(({ id, addresses }) => {
-    const known = addresses.filter((address) => address !== undefined).join(",");
-    return `${known} ${secrets.hostKey(id).publicKey}`;
-  });
 }

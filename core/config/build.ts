@@ -486,7 +486,8 @@ type StackFileLoadBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>
 type StackFileAppHosts = StackFile["appServers"][string]["hosts"];
 
 function buildServerSourceSpec(machines: StackFile["machines"]): Machines {
-  const { source, configureIpv6, acceptLostRules, loadBalancers } = machines;
+  const { source, hostKeys = {}, configureIpv6, acceptLostRules, loadBalancers } = machines;
+  if (source === "dedicated") return { source, hostKeys };
   if (source !== "existing") return { source: "openstack" };
   const hosts = sortedEntries(loadBalancers).map(([datacenter, balancer]) => {
     const { ipv4, ipv6 } = balancer.external;

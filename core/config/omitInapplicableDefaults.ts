@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { OPENSTACK_ONLY_KEYS } from "./checks/machineSource";
+import { listInapplicableKeys } from "./checks/machineSource";
 import { selectOwnKeys } from "./engineValues";
 import { applyProjectDefaults, type ProjectFile } from "./projectDefaults";
 import type { KeyPathSegment } from "./schema/messages";
@@ -8,13 +8,13 @@ import { GENERATED_CONFIG_KEYS } from "./validateOwnConfigStack";
 type Section = Record<KeyPathSegment, unknown>;
 
 /**
- * Removes the project's defaults that a stack of existing hosts would refuse, such as `image`. Pulumi gives them to
+ * Removes the project's defaults that a stack without a cloud would refuse, such as `image`. Pulumi gives them to
  * every stack, and a stack file cannot unset them.
  */
 export function omitInapplicableDefaults(raw: Section, project: ProjectFile): Section {
-  if (getAtPath(raw, ["machines", "source"]) !== "existing") return raw;
+  const usesOwnFiles = "ownConfig" in raw && getAtPath(raw, ["machines", "source"]) === "existing";
   const defaults = selectOwnKeys(applyProjectDefaults({}, project));
-  return [...OPENSTACK_ONLY_KEYS, ...("ownConfig" in raw ? GENERATED_CONFIG_KEYS : [])]
+  return [...listInapplicableKeys(raw), ...(usesOwnFiles ? GENERATED_CONFIG_KEYS : [])]
     .filter(
       (path) =>
         getAtPath(raw, path) !== undefined && isDeepStrictEqual(getAtPath(raw, path), getAtPath(defaults, path)),

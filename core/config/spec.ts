@@ -91,8 +91,14 @@ export interface SecretVersions {
 
 export const INITIAL_SECRET_VERSIONS: SecretVersions = { databasePassword: 1, vrrpPassword: 1, sshKey: 1, hostKeys: 1 };
 
-/** The source of the servers: created in OpenStack, or existing hosts. */
-export type Machines = { source: "openstack" } | ExistingMachines;
+/** The source of the servers; see core/base/machineSources.ts. */
+export type Machines = { source: "openstack" } | DedicatedHosts | ExistingMachines;
+
+export interface DedicatedHosts {
+  source: "dedicated";
+  /** The fingerprint of the SSH host key with which each host was installed, by server ID. */
+  hostKeys: Partial<Record<string, string>>;
+}
 
 export interface ExistingMachines {
   source: "existing";

@@ -23,6 +23,7 @@ import { computePushTrigger, REMOVAL_REASON } from "../state/pushTriggers";
 import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../state/login";
 import { mapValues } from "../base/records";
 import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
+import { hasCloud, ownsServers } from "../base/machineSources";
 
 /** A server that will be resized or recreated. */
 export interface ServerResizeOrReplacement extends PlannedAndDeployedServer {
@@ -230,7 +231,8 @@ export function computeClusterChange(
     ({ planned }) => planned.id,
   );
   const hasRetiredFlavor = (id: string): boolean =>
-    id in (cloud.retiredFlavors ?? {}) || deployed.servers.some((each) => each.id === id && each.flavor === "");
+    id in (cloud.retiredFlavors ?? {}) ||
+    (hasCloud(plan) && deployed.servers.some((each) => each.id === id && each.flavor === ""));
   const keys = existing.flatMap(({ current: { user } }) =>
     user === undefined ? [] : [parseSshUserAndKeyVersions(user)],
   );
@@ -329,7 +331,7 @@ export function describeReasonsToRecreate(
   { byName = false }: { byName?: boolean } = {},
 ): string[] {
   const wanted = images[planned.image ?? ""];
-  const sameName = planned.image === current.image;
+  const sameName = (planned.image ?? "") === current.image;
   const sameImage = wanted === undefined ? sameName : wanted === current.imageId || (byName && sameName);
   const zone = zones[planned.id] ?? current.zone;
   const [oldDisk, newDisk] = [describeRootDisk(current.bootVolume), describeRootDisk(planned.bootVolume)];
@@ -347,7 +349,7 @@ function formatImage(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name} (${id.slice(0, 8)})`;
 }
 
-/** The servers that this program creates and deletes, in rollout order. Empty for a stack of existing hosts. */
+/** The servers that ha-cluster owns, in rollout order. Empty for a stack of existing hosts. */
 export function managedServers(plan: Plan): PlannedServer[] {
-  return plan.source === "existing" ? [] : listServers(plan);
+  return ownsServers(plan) ? listServers(plan) : [];
 }

@@ -14,7 +14,7 @@ import {
   checkInternalIpsUnchanged,
   checkClusterNameUnchanged,
   checkAppRuntimesUnchanged,
-  refuseSwitchToExistingHosts,
+  checkMachineSourceUnchanged,
   checkSshUser,
 } from "./checks/identity";
 import { checkServerStopConflicts, checkFailedServers, checkDecommissionSupport } from "./checks/machines";
@@ -56,8 +56,9 @@ export function checkDiff(
   change: Change,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Problem[] {
+  const source = checkMachineSourceUnchanged(plan, deployed);
+  if (source.length > 0) return source;
   if (plan.source === "existing") {
-    if (!change.isFirstDeployment) return [refuseSwitchToExistingHosts(deployed)];
     const switched = checkOwnConfigUnchanged(plan, deployed);
     if (switched.length > 0) return switched;
     if (plan.loadBalancers[0]!.ownConfig) return checkFirstIpv6Ports(plan, deployed);

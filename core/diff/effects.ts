@@ -28,8 +28,12 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
 
   "machines.source": {
     effect: "refused",
-    details: "Switching between OpenStack servers and existing hosts requires a new stack",
+    details: "Another source of servers requires a new stack",
   },
+  "machines.hostKeys.<name>": defineStackKeyEffect(
+    "replace",
+    "A new fingerprint means that the host was reinstalled. Only `ha-cluster replace` configures it again, after checking the other servers",
+  ),
   "machines.privateKey": defineStackKeyEffect(
     "nothing",
     "ha-cluster logs in with the new SSH key, so authorize that key on the hosts first",

@@ -4,8 +4,8 @@ import { hasBuildStep } from "../tiers/app/options";
 import { ENVIRONMENT_FILE } from "../tiers/app/render/environment";
 import { describeChangedDataDefaults } from "../state/legacy/changedDefaults";
 import { describeClientImpact } from "../state/legacy/clientImpact";
-import type { Change } from "./change";
-import type { Deployed } from "../state/deployed";
+import { type Change, serversToRepair } from "./change";
+import { type Deployed, type DeployedServer } from "../state/deployed";
 import { describeRelaxedHealthChecks } from "./backendTransition";
 import type { PlannedServer } from "../plan/plan";
 import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
@@ -91,8 +91,25 @@ export function summarizeDiff(
     const files = changedFiles(deployed.configs[planned.id]?.bundle ?? "", bundles[planned.id] ?? "");
     return files.length === 0 ? [] : [{ planned, files }];
   });
+  const isDedicated = deployed.machines.some(({ isDedicatedHost }) => isDedicatedHost);
+  const describeRemoval = ({ id, role }: DeployedServer): string => {
+    const isLost = change.unreachable.includes(id);
+    if (isDedicated)
+      return isLost
+        ? "dropped from the cluster without being contacted"
+        : "RELEASED at the end: its daemons are disabled and its secrets deleted, but its data is kept";
+    const hasData = role === "database" || role === "store" || deployed.volumeSizes?.[id];
+    return `DELETED at the end${hasData ? ", with its copy of the data" : ""}${isLost ? "; it is lost, so it is not decommissioned first" : ""}`;
+  };
   const lines: [datacenter: string, line: string][] = [
-    ...change.created.map((node): [string, string] => [node.datacenter, `${node.id}: created`]),
+    ...change.created.map((node): [string, string] => [
+      node.datacenter,
+      `${node.id}: ${node.image === undefined ? "the empty host is set up" : "created"}`,
+    ]),
+    ...(isDedicated ? serversToRepair(change) : []).map(({ planned }): [string, string] => [
+      planned.datacenter,
+      `${planned.id}: REINSTALLED, so it is set up again from the other servers`,
+    ]),
     ...change.unfinished.map(({ planned, current }): [string, string] => {
       if (current.adopted)
         return [
@@ -144,9 +161,9 @@ export function summarizeDiff(
         const line = describeServerPasswordChange(change, planned, bundles[planned.id]);
         return line === undefined ? [] : [[planned.datacenter, `${planned.id}: ${line}`]];
       }),
-    ...change.leaving.map(({ id, role }): [string, string] => [
-      id.replace(/^[^-]+-|-\d+$/g, ""),
-      `${id}: DELETED at the end${role === "database" || role === "store" || deployed.volumeSizes?.[id] ? ", with its copy of the data" : ""}${change.unreachable.includes(id) ? "; it is lost, so it is not decommissioned first" : ""}`,
+    ...change.leaving.map((server): [string, string] => [
+      server.id.replace(/^[^-]+-|-\d+$/g, ""),
+      `${server.id}: ${describeRemoval(server)}`,
     ]),
   ];
   const others = [

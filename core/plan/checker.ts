@@ -1,6 +1,7 @@
 import type { Backend } from "./haproxy";
 import type { MonitoredNetwork } from "./networks";
 import type { Plan, PlannedLoadBalancer } from "./plan";
+import { ownsServers } from "../base/machineSources";
 
 /** What the resident checker of a load balancer watches, besides its networks; see checker.pl. */
 export interface CheckerPlan {
@@ -43,7 +44,7 @@ export function planChecker(plan: Plan, { syncGroup, haproxy }: PlannedLoadBalan
     ports,
     servers: [...serverByDatacenter.values()].sort(),
     ...(vip !== undefined && { vip }),
-    mustForward: plan.source === "openstack",
+    mustForward: ownsServers(plan),
   };
 }
 

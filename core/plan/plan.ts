@@ -1,5 +1,5 @@
 import type { ExistingHost } from "../config/hosts";
-import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS } from "../config/spec";
+import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS, type DedicatedHosts } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import {
   computeExternalAddresses,
@@ -40,16 +40,22 @@ import { planDatabase } from "./database/cluster";
 import { allDatacenters } from "../config/slots";
 import type { OwnConfigPlan } from "./ownConfig/planOwnConfig";
 import { needsNodeExporters } from "../tiers/monitoring/monitoring";
+import { hasCloud } from "../base/machineSources";
 
 /**
  * The complete design of a cluster: its servers, addresses, routing and firewall rules. The same validated stack file
  * always gives the same plan. A plan contains no secrets.
  */
-export type Plan = CloudPlan | ExistingHostsPlan;
+export type Plan = CloudPlan | DedicatedHostsPlan | ExistingHostsPlan;
 
 /** The plan of a cluster whose servers are created in OpenStack. */
 export interface CloudPlan extends BasePlan {
   source: "openstack";
+  database: DatabaseCluster;
+}
+
+/** The plan of a cluster on empty hosts that the operator has installed. */
+export interface DedicatedHostsPlan extends BasePlan, DedicatedHosts {
   database: DatabaseCluster;
 }
 
@@ -201,9 +207,9 @@ export function createPlan(spec: Spec): Plan {
   return {
     customer: spec.customer,
     clusterName: spec.clusterName,
-    ...(database
-      ? { source: "openstack", database }
-      : { source: "existing", acceptLostRules: existing ? machines.acceptLostRules : [] }),
+    ...(existing
+      ? { source: "existing", acceptLostRules: machines.acceptLostRules }
+      : { ...machines, database: database! }),
     ...(spec.quorumRisk && { quorumRisk: spec.quorumRisk }),
     sshUser: spec.ssh.user,
     authorizedKeys: spec.ssh.authorizedKeys,
@@ -375,8 +381,7 @@ function planCloudServer(
     datacenter: datacenter.name,
     ...(datacenter.name === spec.witness?.name && { jump: spec.datacenters.at(-1)!.name }),
     availabilityZone: datacenter.availabilityZone,
-    flavor: flavor[datacenter.name]!,
-    image,
+    ...(hasCloud(spec.machines) && { flavor: flavor[datacenter.name]!, image }),
     ...(bootVolume && { bootVolume }),
     internal: computeInternalAddress(spec, role, place),
     ...(subnet === undefined ? {} : { ipv6Subnet: subnet }),

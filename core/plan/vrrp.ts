@@ -3,6 +3,7 @@ import type { Spec } from "../config/spec";
 import { type KeepalivedFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./osReleases";
 import type { LoadBalancer } from "./servers";
 import { TRACK_SCRIPT_TIMERS } from "./timers";
+import { ownsServers } from "../base/machineSources";
 
 /** keepalived's vrrp_sync_group: all its instances are master on the same load balancer, or on none. */
 export interface SyncGroup {
@@ -141,7 +142,7 @@ function planTracking(spec: Spec, balancers: LoadBalancer[]): Pick<SyncGroup, "s
       track("withdrawn", WEIGHTS.withdrawn),
       track("master", WEIGHTS.master),
       // Existing hosts have no VXLAN tunnel to forward open connections, so they never drain.
-      ...(spec.machines.source === "openstack" ? [track("draining-standby", WEIGHTS.draining)] : []),
+      ...(ownsServers(spec.machines) ? [track("draining-standby", WEIGHTS.draining)] : []),
     ],
   };
 }
@@ -191,10 +192,9 @@ function planExternalIpv4Instance(spec: Spec, node: LoadBalancer, balancers: Loa
  */
 function planInternalVrrpInstance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance {
   const device = spec.interfaces.internal;
-  const isCloudServer = spec.machines.source === "openstack";
   return {
     ...commonIpv4VrrpSettings(spec, node, balancers, (each) => each.internal),
-    ...(isCloudServer ? { version: 3 as const, authentication: false } : {}),
+    ...(ownsServers(spec.machines) ? { version: 3 as const, authentication: false } : {}),
     name: "INTERN",
     ...(spec.vrrp.extraLines?.internal && { extraLines: spec.vrrp.extraLines.internal }),
     interface: device,

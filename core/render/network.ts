@@ -1,6 +1,6 @@
 import { parseNetwork } from "../config/ip";
 import { internalGatewayOf } from "../plan/addresses";
-import type { Plan, PlannedLoadBalancer } from "../plan/plan";
+import type { Plan, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
 import type { Server } from "../plan/servers";
 import type { VirtualAddress } from "../plan/vrrp";
 
@@ -44,6 +44,13 @@ export function internalServerInterfaceStanzas(plan: Plan, node: Server): Interf
       gateway: internalGatewayOf(plan),
     },
   ];
+}
+
+/** The addresses that a dedicated host is installed with. The first has the gateway, and ha-cluster adds IPv6 itself. */
+export function listInstallationAddresses(plan: Plan, node: PlannedServer): InterfaceStanza[] {
+  return node.role === "load-balancer"
+    ? loadBalancerInterfaceStanzas(plan, node).filter(({ address }) => !address.includes(":"))
+    : internalServerInterfaceStanzas(plan, node);
 }
 
 /** Renders /etc/network/interfaces; see interfaces(5). */

@@ -12,7 +12,7 @@ import type { DeployedInventory, RunAuthor } from "./inventory";
 export interface Deployed extends DeployedInventory {
   /** The URNs of the cluster's top-level components, by type. */
   componentUrns: Partial<Record<string, string>>;
-  /** The Nova servers in the Pulumi state, sorted by ID. */
+  /** The Nova servers or dedicated hosts in the Pulumi state, sorted by ID. */
   servers: DeployedServer[];
   /**
    * IDs of the servers that have Neutron ports but no Nova instance, because the instance was deleted or could not be
@@ -92,11 +92,11 @@ export interface ServerResource {
   volumeType?: string;
 }
 
-/** A Nova server, as recorded in the state. */
+/** A Nova server or a dedicated host, as recorded in the state. The latter has no flavor or image. */
 export interface DeployedServer {
   id: string;
   role: Role;
-  /** The Nova server ID. */
+  /** The Nova server ID, or the fingerprint of the host key with which a dedicated host was installed. */
   machine: string;
   hostname: string;
   zone: string;
@@ -143,6 +143,11 @@ export interface DeployedServer {
   labels: Partial<Record<OneTimeServerStep, string>>;
   /** Whether the server was taken out of service for removal, and has not returned to service since. */
   isDecommissioned: boolean;
+  /**
+   * Whether removing a dedicated host releases it, or the operator has confirmed that it is wiped or disconnected.
+   * Absent if it never received a file.
+   */
+  release?: "due" | "skipped";
   /** The error from Nova or the Pulumi provider, if the last operation on the server failed. */
   failed?: string;
 }
@@ -216,8 +221,8 @@ export type PasswordRotationStep = "database-passwords" | "database-password";
 export const CLUSTER_STEPS = ["ports-pause", "database-passwords", "database-password", "database-accounts"] as const;
 
 /**
- * The steps of a push, in order. Each is a Command named `<server ID>-<step>`. `adoption` saves the original
- * configuration of an existing host, and does not run on cloud servers.
+ * The steps of a push, in order. Each is a Command named `<server ID>-<step>`. `adoption` prepares a
+ * dedicated or existing host, and does not run on cloud servers.
  */
 export const PUSH_STEPS = ["scripts", "adoption", "secrets", "config"] as const;
 

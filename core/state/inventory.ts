@@ -68,9 +68,10 @@ export interface DeployedMachine {
   pushedAt?: string | undefined;
   /** The URN of the CopyToRemote resource that uploads the scripts. */
   copy?: string;
-  /** True if Pulumi creates the server in OpenStack, and false for an existing host. */
+  /** Whether Pulumi creates the server in OpenStack. */
   isCloudServer: boolean;
-  /** The server's Nova instance. Undefined if the Pulumi state has none. */
+  isDedicatedHost?: true;
+  /** The server's Nova instance, or the record of a dedicated host. Undefined if the Pulumi state has none. */
   server?: { id: string; urn: string };
   /** The URNs of a storage data node's Cinder volume, and of the Command that sets it up on the server. */
   volume?: { urn: string; command?: string };
@@ -78,6 +79,14 @@ export interface DeployedMachine {
   ports: DeployedPort[];
   /** The URN of a load balancer's floating IP. */
   floatingIpUrn?: string;
+}
+
+/** Whether ha-cluster manages the machine entirely, as opposed to an existing host. */
+export function isOwnedMachine({
+  isCloudServer,
+  isDedicatedHost,
+}: Pick<DeployedMachine, "isCloudServer" | "isDedicatedHost">): boolean {
+  return isCloudServer || isDedicatedHost === true;
 }
 
 /** The SSH connection that a Command resource used to deploy to a server. */

@@ -25,10 +25,12 @@ import {
   COPY_TO_REMOTE_TYPE,
   unwrapSecrets,
   floatingIpName,
+  DEDICATED_HOST_TYPE,
 } from "./resources";
 import type { DeployedInventory, DeployedMachine, RecordedSshConnection } from "./inventory";
 import { parseLegacyScripts } from "./legacy/olderRecords";
 import { mapValues, omitUndefined } from "../base/records";
+import { parseDedicatedHost } from "./parseDedicatedHosts";
 
 /**
  * Reconstructs the machines from the state's resources. The stack outputs are unreliable for this: a failed `up` still
@@ -40,7 +42,14 @@ export function parseInventory(state: StateIndex, outputs: Partial<ClusterSummar
   const listed = Object.entries(outputs.servers ?? {}).filter(([, each]) => each?.role);
   const planned = new Map(listed.map(([name, each]) => [each.id, { ...each, name }]));
   const roles = new Map([...planned].map(([id, { role }]) => [id, role as Role]));
-  for (const type of [INSTANCE_TYPE, PORT_TYPE, VOLUME_TYPE, REMOTE_COMMAND_TYPE, COPY_TO_REMOTE_TYPE])
+  for (const type of [
+    INSTANCE_TYPE,
+    DEDICATED_HOST_TYPE,
+    PORT_TYPE,
+    VOLUME_TYPE,
+    REMOTE_COMMAND_TYPE,
+    COPY_TO_REMOTE_TYPE,
+  ])
     for (const each of Object.values(state.ofType(type))) {
       const role = getServerRoleFromUrn(each.urn);
       if (role) roles.set(getResourceMachineId(each), role);
@@ -49,10 +58,15 @@ export function parseInventory(state: StateIndex, outputs: Partial<ClusterSummar
   const isCloudServer = state.resources.some(({ type }) => type.startsWith("openstack:"));
   const machines = [...roles]
     .map(([id, role]): DeployedMachine => {
-      const name = findHostname(state, id, role) ?? planned.get(id)?.name ?? id;
+      const host = parseDedicatedHost(state, id);
+      const name = host?.hostname ?? findHostname(state, id, role) ?? planned.get(id)?.name ?? id;
       return omitUndefined({
         ...{ id, name, role, isCloudServer, datacenter: planned.get(id)?.datacenter },
         ...parseCloudResources(state, id, role, name),
+        ...(host && {
+          isDedicatedHost: true as const,
+          server: { id: host.fingerprint, urn: state.ofType(DEDICATED_HOST_TYPE)[id]!.urn },
+        }),
         ...parsePush(state, id, scripts?.[role], texts),
       });
     })
@@ -104,7 +118,7 @@ function parsePush(
   scriptsByVersion: Record<string, Scripts> | undefined,
   texts: Scripts,
 ): Pick<DeployedMachine, "files" | "scripts" | "commands" | "pushedAt" | "copy"> {
-  const instanceId = state.ofType(INSTANCE_TYPE)[id]?.id;
+  const instanceId = state.ofType(INSTANCE_TYPE)[id]?.id ?? parseDedicatedHost(state, id)?.fingerprint;
   const [scripts, secrets, config] = ["scripts", "secrets", "config"].map((step) => {
     const command = state.ofType(REMOTE_COMMAND_TYPE)[`${id}-${step}`];
     // If deploying to a recreated server fails, the state keeps the old instance's Commands.

@@ -15,33 +15,63 @@ import type { DeployedMachine } from "./inventory";
 import { includesPushEvent, REMOVAL_REASON } from "./pushTriggers";
 import { hasLegacyDecommissionScript } from "./legacy/olderRecords";
 import { omitUndefined } from "../base/records";
+import { type DedicatedHostRecord, parseDedicatedHost } from "./parseDedicatedHosts";
+import { type Role } from "../plan/servers";
 
 type Metadata = Partial<Record<string, string>>;
 
-/** Parses the Nova instance of a machine, if it has one. */
+/** What a server's commands record, whatever its source. */
+type PushFacts = Pick<
+  DeployedServer,
+  "id" | "role" | "hostname" | "pushed" | "supportsDecommission" | "labels" | "isDecommissioned"
+>;
+
+/** Parses the Nova instance or the dedicated host of a machine, if it has one. */
 export function parseServer(
   state: StateIndex,
-  { id, role, name, ports }: DeployedMachine,
+  machine: DeployedMachine,
   config: ServerConfig | undefined,
 ): DeployedServer | undefined {
-  const instance = state.ofType(INSTANCE_TYPE)[id];
-  if (!instance) return undefined;
+  const { id, role, name } = machine;
   const command = (step: string): StateResource | undefined => state.ofType(REMOTE_COMMAND_TYPE)[`${id}-${step}`];
+  const instance = state.ofType(INSTANCE_TYPE)[id];
+  const host = parseDedicatedHost(state, id);
+  const found = instance
+    ? parseInstance(state, instance, machine, config)
+    : host && parseHost(host, role, config, command("adoption"));
+  if (!found) return undefined;
   const scripts = parseStep(command("scripts"));
-  const hasLoggedIn = scripts.machine === instance.id;
-  const metadata = (instance.outputs?.["allMetadata"] ?? {}) as Metadata;
-  const firstHostKey = metadata[HOST_KEY_METADATA_KEY];
+  const hasLoggedIn = scripts.machine === found.machine;
   const labels = omitUndefined(
     Object.fromEntries(ONE_TIME_SERVER_STEPS.map((step) => [step, parseStep(command(step)).label])),
   );
   const { farewell = "" } = labels;
-  const portNames = listPortNames(role);
-  const errors = instance.initErrors?.filter((error) => error !== INCOMPLETE_RECOVERY_MARKER);
   return omitUndefined({
     id,
     role,
-    machine: instance.id ?? "",
     hostname: name,
+    ...found,
+    pushed: command("config") !== undefined,
+    isHostKeyUnconfirmed: (found.firstHostKey !== undefined && !hasLoggedIn) || undefined,
+    supportsDecommission: scripts.scriptVersion !== undefined || hasLegacyDecommissionScript(command("scripts")),
+    user: hasLoggedIn ? scripts.login : found.user,
+    labels,
+    isDecommissioned:
+      farewell.startsWith(REMOVAL_REASON) && !includesPushEvent(parseStep(command("config")).trigger, farewell),
+  });
+}
+
+function parseInstance(
+  state: StateIndex,
+  instance: StateResource,
+  { id, role, ports }: DeployedMachine,
+  config: ServerConfig | undefined,
+): Omit<DeployedServer, keyof PushFacts> {
+  const metadata = (instance.outputs?.["allMetadata"] ?? {}) as Metadata;
+  const portNames = listPortNames(role);
+  const errors = instance.initErrors?.filter((error) => error !== INCOMPLETE_RECOVERY_MARKER);
+  return {
+    machine: instance.id ?? "",
     zone: readText(instance, "availabilityZone") ?? "",
     flavor: readText(instance, "flavorName") ?? "",
     ...readRootDisk(instance),
@@ -53,17 +83,30 @@ export function parseServer(
     ),
     externalPort: state.ofType(PORT_TYPE)[`${id}-external`]?.id,
     lostPorts: portNames.filter((_, index) => !ports[index]!.urn),
-    pushed: command("config") !== undefined,
     adopted: ADOPTED_METADATA_KEY in metadata || undefined,
-    firstHostKey,
-    isHostKeyUnconfirmed: (firstHostKey !== undefined && !hasLoggedIn) || undefined,
-    supportsDecommission: scripts.scriptVersion !== undefined || hasLegacyDecommissionScript(command("scripts")),
-    user: hasLoggedIn ? scripts.login : (instance.inputs?.["metadata"] as Metadata | undefined)?.["sshUser"],
-    labels,
-    isDecommissioned:
-      farewell.startsWith(REMOVAL_REASON) && !includesPushEvent(parseStep(command("config")).trigger, farewell),
+    firstHostKey: metadata[HOST_KEY_METADATA_KEY],
+    user: (instance.inputs?.["metadata"] as Metadata | undefined)?.["sshUser"],
     failed: errors?.map(extractProviderErrorCause).join("; ") || undefined,
-  });
+  };
+}
+
+function parseHost(
+  { fingerprint, zone, addresses }: DedicatedHostRecord,
+  role: Role,
+  config: ServerConfig | undefined,
+  adoption: StateResource | undefined,
+): Omit<DeployedServer, keyof PushFacts> {
+  return {
+    ...{ machine: fingerprint, firstHostKey: fingerprint, zone, flavor: "", image: "", imageId: "", lostPorts: [] },
+    // Like a Neutron port, a host has both its old and its new addresses during a change.
+    addresses: Object.fromEntries(
+      listPortNames(role).map((port) => [
+        port,
+        [...new Set([...(config?.listPortAddresses(port) ?? []), ...(addresses[port] ?? [])])],
+      ]),
+    ),
+    release: adoption && (adoption.retainOnDelete ? "skipped" : "due"),
+  };
 }
 
 function readRootDisk(instance: StateResource): Pick<DeployedServer, "image" | "imageId" | "bootVolume"> {

@@ -31,6 +31,7 @@ import { includesPushEvent } from "./pushTriggers";
 import { readLegacyPublicKey, readLegacySshUser, readLegacyRollout } from "./legacy/olderRecords";
 import { expandBundle, extractSharedFileContents } from "../render/bundle";
 import { mapValues, omitUndefined } from "../base/records";
+import { parseDedicatedCluster } from "./parseDedicatedHosts";
 
 /** Parses the resources of a Pulumi state. If secrets stay encrypted, only secret files and SSH access are missing. */
 export function parseDeployedState(
@@ -61,6 +62,7 @@ export function parseDeployedState(
   const deployed: Deployed = omitUndefined({
     ...inventory,
     ...parseCloudLayout(state, inventory),
+    ...parseDedicatedCluster(state),
     servers,
     componentUrns: omitUndefined({
       [CLUSTER_TYPE]: cluster?.urn,

@@ -17,6 +17,8 @@ export interface StateResource {
   pendingReplacement?: boolean;
   /** `pulumi state taint` has marked the resource for replacement. */
   taint?: boolean;
+  /** Pulumi drops the resource from the state instead of deleting it. */
+  retainOnDelete?: boolean;
   /** Errors from the last create or update. The state records the new inputs even though the operation failed. */
   initErrors?: string[];
   /** When the resource was created or last changed, in RFC 3339 format. */
@@ -63,6 +65,8 @@ export const VOLUME_TYPE = "openstack:blockstorage/volume:Volume";
 export const PORT_TYPE = "openstack:networking/port:Port";
 export const FLOATING_IP_TYPE = "openstack:networking/floatingIp:FloatingIp";
 export const HA_CLUSTER_TYPE = "ha-cluster:index:HaCluster";
+export const DEDICATED_CLUSTER_TYPE = "ha-cluster:dedicated:Hosts";
+export const DEDICATED_HOST_TYPE = "ha-cluster:dedicated:Machine";
 export const FRONT_NETWORK_TYPE = "ha-cluster:openstack:FrontNetwork";
 export const CLUSTER_TYPE = "ha-cluster:index:Cluster";
 export const PROTECTION_TYPE = "ha-cluster:index:Protection";

@@ -2,11 +2,27 @@ import type { Problem } from "../problems";
 import { sortedKeys, type PartialStackFile } from "../schema/draft";
 import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
 import { APP_OPTION_KEYS } from "../../tiers/app/options";
+import { MACHINE_SOURCES } from "../../base/machineSources";
 
-const MACHINE_SOURCES = ["existing", "openstack"];
+/** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. `*` stands for any name. */
+const CLOUD_ONLY_KEYS: KeyPathSegment[][] = [
+  ["image"],
+  ["mayReplace"],
+  ["datacenters", "*", "availabilityZone"],
+  ["external", "network"],
+  ["external", "routed"],
+  ["external", "reserveVips"],
+  ["external", "ipv6", "slaac"],
+  ...[["loadBalancers"], ["database"], ["storage"], ["stores", "*"], ["appServers", "*"]].flatMap((tier) =>
+    ["flavor", "image", "bootVolume"].map((key) => [...tier, key]),
+  ),
+  ["storage", "size"],
+  ["storage", "volumeType"],
+  ["storage", "volumeZone"],
+];
 
-/** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. */
-export const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
+/** Stack file keys that apply only when ha-cluster owns the servers. */
+const OWNED_SERVER_KEYS: KeyPathSegment[][] = [
   ["clusterName"],
   ["database"],
   ["backup"],
@@ -32,7 +48,7 @@ export const OPENSTACK_ONLY_KEYS: KeyPathSegment[][] = [
   ["secretVersions", "sshKey"],
   ["secretVersions", "hostKeys"],
 ];
-const OPENSTACK_ONLY_APP_SETTINGS = [
+const OWNED_APP_SERVER_SETTINGS = [
   "bootVolume",
   "connectionUrls",
   "database",
@@ -57,7 +73,7 @@ const MANAGED_APPLICATION_KEYS = [
   "secrets",
   "threads",
   "workers",
-  ...APP_OPTION_KEYS.filter((key) => !OPENSTACK_ONLY_APP_SETTINGS.includes(key)),
+  ...APP_OPTION_KEYS.filter((key) => !OWNED_APP_SERVER_SETTINGS.includes(key)),
 ];
 
 /** Stack file keys that apply only to existing hosts (`machines.source: existing`). */
@@ -80,7 +96,7 @@ export function* checkMachineSource(
 ): Generator<Problem> {
   const source = machines?.source;
   if (source === undefined) return;
-  if (!MACHINE_SOURCES.includes(source)) {
+  if (!MACHINE_SOURCES.some((each) => each === source)) {
     const suggestion = findClosestMatch(source, MACHINE_SOURCES);
     yield {
       path: "machines.source",
@@ -96,8 +112,8 @@ export function* checkMachineSource(
   const usesExistingHosts = source === "existing";
   const inapplicable = usesExistingHosts
     ? [
-        ...OPENSTACK_ONLY_KEYS,
-        ...perGroup(OPENSTACK_ONLY_APP_SETTINGS),
+        ...OWNED_SERVER_KEYS,
+        ...perGroup(OWNED_APP_SERVER_SETTINGS),
         ...sortedKeys(datacenters).map((name) => ["datacenters", name, "witness"]),
       ]
     : [...EXISTING_HOST_ONLY_SETTINGS, ...perGroup(EXISTING_HOST_ONLY_APP_SETTINGS)];
@@ -106,10 +122,24 @@ export function* checkMachineSource(
       path: formatKeyPath(path),
       cause: usesExistingHosts
         ? "applies only to servers that ha-cluster creates, but `machines.source` is `existing`"
-        : "applies only to existing hosts, but `machines.source` is `openstack`",
+        : `applies only to existing hosts, but \`machines.source\` is \`${source}\``,
       hint: usesExistingHosts ? "remove it" : "remove it, or set `source: existing`",
     };
   }
+  if (source === "dedicated") {
+    for (const path of listInapplicableKeys(raw))
+      yield {
+        path: formatKeyPath(path),
+        cause: "needs a cloud, but `machines.source` is `dedicated`",
+        hint: "remove it",
+      };
+    yield* checkHostKeysDiffer(machines?.hostKeys);
+  } else if (hasKeyAtPath(raw, ["machines", "hostKeys"]))
+    yield {
+      path: "machines.hostKeys",
+      cause: `applies only to dedicated hosts, but \`machines.source\` is \`${source}\``,
+      hint: "remove it, or set `source: dedicated`",
+    };
   const unmanagedGroups = usesExistingHosts
     ? groups.filter((group) => !hasKeyAtPath(raw, ["appServers", group, "hosts"]))
     : [];
@@ -120,6 +150,35 @@ export function* checkMachineSource(
       hint: "remove it, or list the servers under `hosts` instead of `addresses`",
     };
   }
+}
+
+/** Two hosts with the same key could not be told apart. */
+function* checkHostKeysDiffer(hostKeys: Partial<Record<string, string>> = {}): Generator<Problem> {
+  const ids = Object.keys(hostKeys).sort();
+  for (const id of ids) {
+    const first = ids.find((other) => hostKeys[other] === hostKeys[id]);
+    if (first !== id && hostKeys[id] !== undefined)
+      yield {
+        path: formatKeyPath(["machines", "hostKeys", id]),
+        cause: `is also the fingerprint of ${first!}, so both are the same host or were cloned from one`,
+        hint: "on a clone, run `rm /etc/ssh/ssh_host_* && ssh-keygen -A && systemctl restart ssh`, then `ha-cluster hosts trust`",
+      };
+  }
+}
+
+/** Lists the keys of a configuration that need a cloud or owned servers, which its `machines.source` does not have. */
+export function listInapplicableKeys(raw: Record<string, unknown>): KeyPathSegment[][] {
+  const source = (raw["machines"] as { source?: unknown } | null | undefined)?.source;
+  const patterns = source === "existing" ? OWNED_SERVER_KEYS : source === "dedicated" ? CLOUD_ONLY_KEYS : [];
+  return patterns.flatMap((pattern) => findKeys(raw, pattern));
+}
+
+function findKeys(value: unknown, [first, ...rest]: KeyPathSegment[]): KeyPathSegment[][] {
+  if (first === undefined) return [[]];
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value)
+    .filter(([key]) => first === "*" || key === first)
+    .flatMap(([key, child]) => findKeys(child, rest).map((path) => [key, ...path]));
 }
 
 export function hasKeyAtPath(raw: unknown, path: readonly KeyPathSegment[]): boolean {

@@ -45,15 +45,29 @@ const existingLoadBalancerSchema = z
   });
 
 /**
- * The schema of `machines`: whether servers are created in OpenStack or already exist, and the existing load balancers.
+ * The schema of `machines`: where the servers come from, and how to recognize hosts that ha-cluster did not create.
  */
 export const machinesSchema = z
   .strictObject({
-    source: text("the source of the servers (`openstack` or `existing`)", "existing")
+    source: text("the source of the servers (`openstack`, `dedicated` or `existing`)", "existing")
       .default("openstack")
       .register(docs, {
-        description: "Whether servers are created in OpenStack or already exist",
-        limits: "`openstack` or `existing`",
+        description:
+          "Whether servers are created in OpenStack, are empty [hosts of your own](dedicated-hosts.md), or already serve",
+        limits: "`openstack`, `dedicated` or `existing`",
+      }),
+    hostKeys: z
+      .record(
+        z.string(),
+        patternStringSchema(/^SHA256:[A-Za-z0-9+/]{43}$/, "the fingerprint of an SSH host key", "SHA256:…"),
+      )
+      .register(fieldDescriptions, { what: "a map of fingerprints by server ID", example: "{ lb-dc1: SHA256:… }" })
+      .optional()
+      .register(docs, {
+        description:
+          "The fingerprint of the ED25519 or ECDSA host key with which the host of server `<name>`, such as `db-dc1`, was installed. `ha-cluster hosts trust` records it",
+        default: "**required** for each server with `dedicated`",
+        limits: "different for each host",
       }),
     privateKey: secret("the private SSH key (a secret)", "{ secure: … }").optional().register(docs, {
       description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
@@ -88,7 +102,7 @@ export const machinesSchema = z
       .optional(),
   })
   .register(fieldDescriptions, {
-    what: "a map that selects OpenStack or existing hosts",
+    what: "a map that selects OpenStack, dedicated hosts or existing hosts",
     example: "{ source: openstack }",
     hidden: true,
   })

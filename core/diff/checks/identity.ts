@@ -11,15 +11,27 @@ import { DATABASE_ENGINES } from "../../tiers/database/engines";
 import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import type { PlannedAndDeployedServer } from "../matched";
 import { formatSshUserAndKeyVersions } from "../../state/login";
+import { hasCloud } from "../../base/machineSources";
 
 /* Checks for settings that cannot be changed after creation, such as names, addresses and keys. */
 
-export function refuseSwitchToExistingHosts({ servers }: Deployed): Problem {
-  return {
-    path: "machines.source",
-    cause: `is \`existing\`, but the stack has ${servers.length} OpenStack servers, which would all be deleted`,
-    hint: "set it back to `openstack`, or create a separate stack for the existing hosts",
-  };
+/** Refuses another source of servers. Pulumi would delete or release all servers that the stack has now. */
+export function checkMachineSourceUnchanged({ source }: Plan, { machines, servers, steps }: Deployed): Problem[] {
+  const refuse = (deployed: string, what: string): Problem[] =>
+    source === deployed
+      ? []
+      : [
+          {
+            path: "machines.source",
+            cause: `is \`${source}\`, but the stack has ${what}`,
+            hint: `set it back to \`${deployed}\`, or create a separate stack for the ${source === "openstack" ? "OpenStack servers" : `${source} hosts`}`,
+          },
+        ];
+  if (machines.some(({ isDedicatedHost }) => isDedicatedHost))
+    return refuse("dedicated", `${servers.length} dedicated hosts, which would all be taken out of service`);
+  if (servers.length > 0) return refuse("openstack", `${servers.length} OpenStack servers, which would all be deleted`);
+  const adopted = Object.keys(steps.adoption).length;
+  return adopted > 0 ? refuse("existing", `${adopted} existing hosts, which would all be released`) : [];
 }
 
 /** Refuses a new cluster name. Server groups cannot be renamed, and replacing them would replace every server. */
@@ -28,7 +40,7 @@ export function checkClusterNameUnchanged(plan: Plan, { clusterName }: Deployed)
   return [
     {
       path: plan.clusterName === plan.customer ? "customer" : "clusterName",
-      cause: `the cluster was created as ${clusterName}. Renaming it to ${plan.clusterName} would replace all server groups and all servers, including the databases`,
+      cause: `the cluster was created as ${clusterName}. Renaming it to ${plan.clusterName} would replace ${hasCloud(plan) ? "all server groups and all servers, including the databases" : "its keys and its database cluster"}`,
       hint: `add \`ha-cluster:clusterName: ${clusterName}\` to keep the original cluster name. Only resources that can be renamed are then named ${plan.customer}-…`,
     },
   ];

@@ -3,6 +3,7 @@ import type { Problem } from "../../config/problems";
 import { parseNetworkOrThrow } from "../addresses";
 import { listServers } from "../plan";
 import type { Tenant } from "../tenants";
+import { hasCloud, ownsServers } from "../../base/machineSources";
 
 /** An address or subnet that only one customer may use. `path` is the stack file key that assigns it. */
 interface NetworkClaim {
@@ -84,7 +85,7 @@ function mayShareNetwork(own: Tenant, other: Tenant): boolean {
 }
 
 function usesOpenStack({ spec }: Tenant): boolean {
-  return spec.machines.source === "openstack";
+  return hasCloud(spec.machines);
 }
 
 /**
@@ -226,7 +227,7 @@ function listAddressClaims({ spec, plan }: Tenant): AddressClaim[] {
     }),
   );
   const own = plan.loadBalancers.flatMap(({ id, datacenter, external: { ipv4, ipv6 } }): AddressClaim[] =>
-    spec.machines.source === "openstack"
+    ownsServers(spec.machines)
       ? [{ address: ipv4, path: "external.ipv4.loadBalancers", serverId: id }]
       : [
           { address: ipv4, path: `machines.loadBalancers.${datacenter}.external.ipv4` },

@@ -5,6 +5,7 @@ import { ipRangeContains } from "../addressPairs";
 import { ALL_UNICAST_RANGES, type Plan, type PlannedLoadBalancer } from "../plan";
 import type { VrrpInstance } from "../vrrp";
 import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
+import { hasCloud } from "../../base/machineSources";
 
 interface ExpectedVip {
   /** The stack file key that defines the VIP. */
@@ -20,7 +21,7 @@ const HOST_PREFIX_LENGTH: Record<IpFamily, number> = { ipv4: 32, ipv6: 128 };
 /** Checks that the load balancers' ports stay within Neutron's limit on allowed address pairs. */
 function* checkAddressPairQuota({ external, vips }: Spec, { source, loadBalancers: [node] }: Plan): Iterable<Problem> {
   const [maxPairs, pairs] = [external.maxAddressPairs ?? DEFAULT_MAX_ADDRESS_PAIRS, node?.externalPairs.length ?? 0];
-  if (source === "existing" || pairs <= maxPairs) return;
+  if (!hasCloud({ source }) || pairs <= maxPairs) return;
   yield {
     path: "vips",
     cause: `${vips.length} VIPs need ${pairs} allowed address pairs on a port, but Neutron allows ${maxPairs} (its setting \`max_allowed_address_pair\`)`,

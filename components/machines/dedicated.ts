@@ -1,0 +1,69 @@
+import * as pulumi from "@pulumi/pulumi";
+import type { Change } from "../../core/diff/change";
+import { getInstalledHostKey } from "../../core/diff/dedicatedHosts";
+import type { DedicatedHostsPlan, InternalServer, PlannedLoadBalancer, PlannedServer } from "../../core/plan/plan";
+import type { DerivedSecrets } from "../../core/secrets/derive";
+import type { DedicatedClusterRecord, DedicatedHostRecord } from "../../core/state/parseDedicatedHosts";
+import { DEDICATED_CLUSTER_TYPE, DEDICATED_HOST_TYPE } from "../../core/state/resources";
+import type { BeforeServerStopHook, Machine, SshConnection } from "./machine";
+import { OwnedMachines } from "./owned";
+
+/** Empty hosts that the operator installed. Components record what a cloud's resources would tell the next run. */
+export class DedicatedMachines extends OwnedMachines<DedicatedHostsPlan> {
+  readonly knownHosts = this.listKnownHosts();
+  readonly shared: pulumi.Resource[] = [];
+
+  constructor(
+    name: string,
+    plan: DedicatedHostsPlan,
+    private readonly change: Change,
+    /** Whether this `pulumi up` uses `--target`, and so configures no new host. */
+    private readonly inPart: boolean,
+    secrets: DerivedSecrets,
+    parent: pulumi.Resource,
+  ) {
+    super(plan, secrets);
+    const { customer, clusterName, internal } = plan;
+    const record: DedicatedClusterRecord = { customer, clusterName, internalCidr: internal.builtAs };
+    new pulumi.ComponentResource(DEDICATED_CLUSTER_TYPE, `${name}-hosts`, record, { parent });
+  }
+
+  loadBalancer(node: PlannedLoadBalancer, before: BeforeServerStopHook, parent: pulumi.Resource): Machine {
+    return this.declareHost(node, this.connectionTo(node.id, { host: node.external.ipv4 }), before, parent);
+  }
+
+  internalServer(
+    node: InternalServer,
+    jump: SshConnection | undefined,
+    before: BeforeServerStopHook,
+    parent: pulumi.Resource,
+  ): Machine {
+    const ssh = this.connectionTo(node.id, { host: node.internal, ...(jump && { jump }) });
+    return this.declareHost(node, ssh, before, parent);
+  }
+
+  private declareHost(
+    node: PlannedServer,
+    ssh: SshConnection,
+    before: BeforeServerStopHook,
+    parent: pulumi.Resource,
+  ): Machine {
+    const { fingerprint, isUntouched } = getInstalledHostKey(this.plan, this.change, node.id);
+    const external = node.role === "load-balancer" ? [node.external.ipv4, node.external.ipv6 ?? []].flat() : undefined;
+    const record: DedicatedHostRecord = {
+      fingerprint: fingerprint!,
+      hostname: node.hostname,
+      zone: node.availabilityZone,
+      addresses: { ...(external && { external }), internal: [node.internal] },
+    };
+    new pulumi.ComponentResource(DEDICATED_HOST_TYPE, node.id, record, { parent });
+    return {
+      id: record.fingerprint,
+      ssh,
+      prerequisites: before(ssh),
+      // With the fingerprint in its input, the step runs again after a reinstallation.
+      adoption: { script: "claim-host.sh", stdin: record.fingerprint, releaseScript: "release-host.sh" },
+      ...(isUntouched && !this.inPart && { firstHostKey: pulumi.output(fingerprint) }),
+    };
+  }
+}

@@ -1,0 +1,54 @@
+import * as pulumi from "@pulumi/pulumi";
+import type { FloatingIps } from "../../core/config/spec";
+import { listInternalServers, type Plan } from "../../core/plan/plan";
+import type { DerivedSecrets } from "../../core/secrets/derive";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login";
+import type { MachineSource, SshConnection } from "./machine";
+
+/** A source of servers that ha-cluster manages entirely. Their SSH keys are derived from the root secret. */
+export abstract class OwnedMachines<P extends Plan = Plan> implements MachineSource {
+  readonly clientKey: pulumi.Output<string>;
+  abstract readonly knownHosts: MachineSource["knownHosts"];
+  abstract readonly shared: pulumi.Resource[];
+
+  constructor(
+    protected readonly plan: P,
+    protected readonly secrets: DerivedSecrets,
+  ) {
+    this.clientKey = pulumi.secret(secrets.clientKey().privateKey);
+  }
+
+  abstract loadBalancer(...args: Parameters<MachineSource["loadBalancer"]>): ReturnType<MachineSource["loadBalancer"]>;
+
+  abstract internalServer(
+    ...args: Parameters<MachineSource["internalServer"]>
+  ): ReturnType<MachineSource["internalServer"]>;
+
+  /**
+   * @param login the server's current SSH user and key versions, if they differ from the stack file; see
+   * core/diff/logins.ts
+   */
+  connectionTo(
+    id: string,
+    route: Pick<SshConnection, "host" | "jump">,
+    login = formatSshUserAndKeyVersions(this.plan),
+  ): SshConnection {
+    const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(login);
+    const { publicKey: hostKey } = this.secrets.hostKey(id, hostKeys);
+    return { ...route, user, login, hostKey, privateKey: this.secrets.clientKey(sshKey).pkcs8 };
+  }
+
+  protected listKnownHosts(floatingIps: FloatingIps = {}): string[] {
+    const names = [
+      ...this.plan.loadBalancers.map(({ id, external }) => ({
+        id,
+        addresses: [floatingIps[external.ipv4] ?? external.ipv4, external.ipv6],
+      })),
+      ...listInternalServers(this.plan).map(({ id, internal }) => ({ id, addresses: [internal] })),
+    ];
+    return names.map(({ id, addresses }) => {
+      const known = addresses.filter((address) => address !== undefined).join(",");
+      return `${known} ${this.secrets.hostKey(id).publicKey}`;
+    });
+  }
+}
