@@ -2,10 +2,9 @@
 config:
   ha-cluster:appServers:
     express:
+      runtime: node
       release: ./express
       exclude: [.env]
-      dependencies: package.json
-      command: node server.js
       static: { /assets: assets }
   ha-cluster:services:
     express: { http: 80, https: 443, redirect: true, certificate: www, servers: express }
