@@ -78,7 +78,13 @@ test("Bundler installs a Gemfile with a native extension, and Puma runs with or 
     echo 'require "mkmf"; create_makefile("native")' >extconf.rb
     printf '#include <ruby.h>\\nvoid Init_native(void) { rb_define_global_const("ANSWER", INT2FIX(42)); }' >native.c
     echo 'Gem::Specification.new("rack", "2.2.99") { |s| s.summary = s.author = "test"; s.files = Dir["**/*.{rb,c}"]; s.extensions = ["extconf.rb"] }' >rack.gemspec
-    gem build -q -o /index/gems/rack-2.2.99.gem 2>&1; gem generate_index -q -d /index`);
+    gem build -q -o /index/gems/rack-2.2.99.gem 2>&1
+    # Debian 13 has no \`gem generate_index\`.
+    cd /index; mkdir -p quick/Marshal.4.8; ruby -rrubygems/package -rzlib -e '
+      spec = Gem::Package.new("gems/rack-2.2.99.gem").spec
+      File.binwrite("quick/Marshal.4.8/#{spec.full_name}.gemspec.rz", Zlib.deflate(Marshal.dump(spec)))
+      File.binwrite("specs.4.8.gz", Zlib.gzip(Marshal.dump([[spec.name, spec.version, "ruby"]])))
+      File.binwrite("prerelease_specs.4.8.gz", Zlib.gzip(Marshal.dump([])))'`);
   const source = 'source "https://gems.example.com"\n';
   const returning = (text: string): string => `run ->(_) { [200, {}, ["${text}"]] }`;
   const files = { Gemfile: `${source}gem "rack"`, "config.ru": `require "native"\n${returning("#{ANSWER}")}` };
