@@ -14,6 +14,7 @@ import type { PasswordRotationStep } from "../core/state/deployed";
 import type { PlannedAndDeployedServer } from "../core/diff/matched";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import type { PlannedServer } from "../core/plan/plan";
+import { getDatabaseEngine } from "../core/tiers/database/engines";
 import { isTlsLevelAtLeast } from "../core/tiers/database/tls";
 import { renderAcceptedDatabasePasswords } from "../core/tiers/database/render/renderAcceptedDatabasePasswords";
 import { planOneTimeStep } from "../core/diff/oneTimeStep";
@@ -148,8 +149,13 @@ function renderPerServerCredentials(
     return { tier: node.store, script: "store-passwords.sh", text };
   }
   const cluster = requireDatabaseCluster(plan);
-  if ((node.role !== "database" && node.role !== "witness") || !isTlsLevelAtLeast(cluster, "offered")) return undefined;
-  const text = secrets.databaseCertificates(cluster.address, step === "passwords" ? versions : versions.slice(-1));
+  const { keyKind, roles } = getDatabaseEngine(cluster).tls;
+  if (!roles.includes(node.role) || !isTlsLevelAtLeast(cluster, "offered")) return undefined;
+  const text = secrets.databaseCertificates(
+    cluster.address,
+    step === "passwords" ? versions : versions.slice(-1),
+    keyKind,
+  );
   return { tier: cluster.engine, script: `${cluster.engine}-certificates.sh`, text: `${text}end\n` };
 }
 

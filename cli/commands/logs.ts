@@ -3,6 +3,8 @@ import { DEFAULT_LOG_LINES, printAppLogs } from "../../operations/app/printAppLo
 import { describeMissingServers } from "../../operations/deploy/connectToGroup";
 import { printLogsWithDeployKey } from "../../operations/deploy/deployRequests";
 import { type AccessLogOptions, printAccessLogs } from "../../operations/logs/printAccessLogs";
+import { printSlowQueries } from "../../operations/logs/printSlowQueries";
+import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines";
 import { addStackOptions } from "../options";
 import { readSelectedAppServers } from "../selectAppServers";
 import { selectLoggingBalancers } from "../selectLoggingBalancers";
@@ -11,7 +13,7 @@ import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeploy
 import { silenceInterruptMessage } from "../../clients/interruption";
 import { openDeployedStack } from "../openDeployedStack";
 
-type LogsOptions = DeployKeySelection & AccessLogOptions & { requests?: boolean };
+type LogsOptions = DeployKeySelection & AccessLogOptions & { requests?: boolean; slowQueries?: boolean };
 
 export const subcommand: Subcommand<LogsOptions> = {
   define: (command) =>
@@ -21,7 +23,7 @@ export const subcommand: Subcommand<LogsOptions> = {
 
 Each log line starts with the server's name, the time in UTC and the service that wrote it. Lines are sorted by time, except with --follow. If a server is unreachable, the command reports it and still shows the other servers' logs.
 
-With --requests, show the load balancers' access log instead. That needs the stack, so it doesn't work with a deploy key.`,
+With --requests, show the load balancers' access log instead. With --slow-queries, show the database queries that took more than a second, by default from the last day. Both need the stack, so they don't work with a deploy key.`,
       )
       .option("--group <name>", "the application server group; required if there are several and --server is not given")
       .option("--server <name>", "show only the server with this host name or ID")
@@ -38,6 +40,12 @@ With --requests, show the load balancers' access log instead. That needs the sta
           "show the requests of all load balancers; --lines then counts them together, except with --follow",
         ).conflicts("group"),
       )
+      .addOption(
+        new Option(
+          "--slow-queries",
+          "show the slow queries of all database servers; --lines then counts them together",
+        ).conflicts(["group", "requests"]),
+      )
       .option("--status <codes>", "with --requests: only these statuses, such as `5xx` or `401,403`", parseStatuses)
       .option("--grep <pattern>", "with --requests: only lines that match this Perl regular expression")
       .option("--json", "with --requests: print one JSON object per line"),
@@ -51,6 +59,7 @@ With --requests, show the load balancers' access log instead. That needs the sta
     if (options.requests) return printRequests(options);
     const misplaced = (["status", "grep", "json"] as const).find((name) => options[name] !== undefined);
     if (misplaced) throw new UsageError(`--${misplaced} applies only to the access log. Add --requests`);
+    if (options.slowQueries) return printDatabaseLogs(options);
     const access = usesDeployKey(options) ? undefined : await readSelectedAppServers(options);
     silenceInterruptMessage();
     if (access) return (await printAppLogs(access, options)) ? 0 : 1;
@@ -71,6 +80,27 @@ async function printRequests(options: LogsOptions): Promise<number> {
   const loadBalancers = selectLoggingBalancers(machines, options.server);
   silenceInterruptMessage();
   return (await printAccessLogs(loadBalancers, sshAccess, options)) ? 0 : 1;
+}
+
+async function printDatabaseLogs(options: LogsOptions): Promise<number> {
+  if (usesDeployKey(options))
+    throw new UsageError(
+      "a deploy key cannot read the slow queries, which contain the data of all groups. Run --slow-queries in the Pulumi project, without --target and --key",
+    );
+  const { machines, sshAccess } = (await openDeployedStack(options)).deployed;
+  const databases = machines.flatMap(({ id, name, files }) => {
+    const engine = detectDeployedDatabaseEngine(files)?.engine;
+    return engine ? [{ id, name, engine }] : [];
+  });
+  if (databases.length === 0) throw new UsageError("this stack has no database servers, so it logs no slow queries");
+  const { server } = options;
+  const selected = databases.filter(({ id, name }) => server === undefined || server === id || server === name);
+  if (selected.length === 0)
+    throw new UsageError(
+      `unknown database server "${server!}". Choose one of: ${databases.map(({ id }) => id).join(", ")}`,
+    );
+  silenceInterruptMessage();
+  return (await printSlowQueries(selected, sshAccess, options)) ? 0 : 1;
 }
 
 function parseStatuses(value: string, earlier: string[] = []): string[] {

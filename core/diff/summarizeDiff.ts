@@ -282,7 +282,13 @@ function describeServerPasswordChange(
 }
 
 function restartsOnPasswordRotation(node: PlannedServer, files = ""): boolean {
-  if (node.role === "database" || node.role === "witness") return new ServerConfig(files).databaseTlsLevel !== "none";
+  if (node.role === "database" || node.role === "witness") {
+    const config = new ServerConfig(files);
+    const onlyReloads = Object.entries(DATABASE_ENGINES).some(
+      ([name, { tls }]) => !tls.restartsOnRotation && config.has(`/etc/ha-cluster/${name}`),
+    );
+    return config.databaseTlsLevel !== "none" && !onlyReloads;
+  }
   if (node.role === "store") return getStoreDefinition(node.store).restartsOnPasswordChange === true;
   return (
     node.role === "app-server" &&

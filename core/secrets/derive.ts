@@ -121,8 +121,8 @@ export class DerivedSecrets {
    * The CA certificate (PEM) that applications use to verify the database servers. It is rotated with the database
    * password, and its private key is never stored on a server.
    */
-  databaseCaCertificate(version = this.versions.databasePassword): string {
-    return createCaCertificate(this.deriveTlsKey("authority", version));
+  databaseCaCertificate(version = this.versions.databasePassword, kind: KeyKind = "ed25519"): string {
+    return createCaCertificate(this.deriveTlsKey("authority", version, kind));
   }
 
   /**
@@ -131,18 +131,23 @@ export class DerivedSecrets {
    * @param versions the versions that peers may still use, newest last. The earlier CAs cross-sign the newest one, so
    *   a peer that trusts any of them accepts the certificate.
    */
-  databaseCertificates(address: string, versions: readonly SecretVersion[] = [this.versions.databasePassword]): string {
+  databaseCertificates(
+    address: string,
+    versions: readonly SecretVersion[] = [this.versions.databasePassword],
+    kind: KeyKind = "ed25519",
+  ): string {
     const [key, authority] = [
-      this.deriveTlsKey("node", versions.at(-1)!),
-      this.deriveTlsKey("authority", versions.at(-1)!),
+      this.deriveTlsKey("node", versions.at(-1)!, kind),
+      this.deriveTlsKey("authority", versions.at(-1)!, kind),
     ];
     return [
-      ...versions.map((version) => this.databaseCaCertificate(version)),
+      ...versions.map((version) => this.databaseCaCertificate(version, kind)),
       key.export({ format: "pem", type: "pkcs8" }).toString(),
-      createServerCertificate(key, authority, address),
+      // Older versions of node-postgres check the name "localhost" when they connect to an IP address.
+      createServerCertificate(key, authority, address, kind === "ecdsa" ? ["localhost"] : []),
       ...versions
         .slice(0, -1)
-        .map((version) => createCaCertificate(authority, this.deriveTlsKey("authority", version))),
+        .map((version) => createCaCertificate(authority, this.deriveTlsKey("authority", version, kind))),
     ].join("");
   }
 
@@ -181,8 +186,9 @@ export class DerivedSecrets {
     );
   }
 
-  private deriveTlsKey(purpose: "authority" | "node", version: SecretVersion): KeyObject {
-    return createPrivateKey(this.deriveKeyPair(`database-tls/${purpose}`, version, "").pkcs8);
+  private deriveTlsKey(purpose: "authority" | "node", version: SecretVersion, kind: KeyKind): KeyObject {
+    const label = `database-tls/${purpose}${kind === "ed25519" ? "" : `/${kind}`}`;
+    return createPrivateKey(this.deriveKeyPair(label, version, "", kind).pkcs8);
   }
 
   private deriveKeyPair(label: string, version: SecretVersion, comment: string, kind: KeyKind = "ed25519"): KeyPair {

@@ -1,13 +1,15 @@
 import { createHash, createPublicKey, type KeyObject, sign, X509Certificate } from "node:crypto";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
+import { signWithEcdsa } from "./signWithEcdsa";
 
 /*
- * Certificates use Ed25519 (RFC 8410) because its signatures are deterministic: the same keys produce the same PEM on
- * every run. For the same reason they never expire (RFC 5280, 4.1.2.5), and are rotated instead.
+ * Certificates use Ed25519 (RFC 8410) or deterministic ECDSA, so that the same keys produce the same PEM on every run.
+ * For the same reason they never expire (RFC 5280, 4.1.2.5), and are rotated instead.
  */
 
 const ED25519 = new x509.AlgorithmIdentifier({ algorithm: "1.3.101.112" });
+const ECDSA_WITH_SHA256 = new x509.AlgorithmIdentifier({ algorithm: "1.2.840.10045.4.3.2" });
 const COMMON_NAME_OID = "2.5.4.3";
 const CERTIFICATE_VALIDITY = {
   notBefore: new Date("2020-01-01T00:00:00Z"),
@@ -23,17 +25,27 @@ export function createCaCertificate(key: KeyObject, issuer = key): string {
 }
 
 /** Creates a PEM certificate for an IP address. It also allows client authentication, for connections between peers. */
-export function createServerCertificate(key: KeyObject, issuer: KeyObject, address: string): string {
+export function createServerCertificate(
+  key: KeyObject,
+  issuer: KeyObject,
+  address: string,
+  hostNames: readonly string[] = [],
+): string {
   return signCertificate(key, issuer, [
     createExtension(
       x509.id_ce_subjectAltName,
-      new x509.SubjectAlternativeName([new x509.GeneralName({ iPAddress: address })]),
+      new x509.SubjectAlternativeName([
+        new x509.GeneralName({ iPAddress: address }),
+        ...hostNames.map((dNSName) => new x509.GeneralName({ dNSName })),
+      ]),
     ),
     createExtension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_serverAuth, x509.id_kp_clientAuth])),
   ]);
 }
 
 function signCertificate(key: KeyObject, issuer: KeyObject, extensions: x509.Extension[]): string {
+  const isEcdsa = issuer.asymmetricKeyType === "ec";
+  const signatureAlgorithm = isEcdsa ? ECDSA_WITH_SHA256 : ED25519;
   const serial = truncatedSha256(
     exportPublicKey(key),
     ...extensions.map((each) => Buffer.from(AsnConvert.serialize(each))),
@@ -42,7 +54,7 @@ function signCertificate(key: KeyObject, issuer: KeyObject, extensions: x509.Ext
     version: x509.Version.v3,
     // The leading 1 keeps the serial number positive and free of leading zeros.
     serialNumber: Uint8Array.of(1, ...serial).buffer,
-    signature: ED25519,
+    signature: signatureAlgorithm,
     issuer: distinguishedNameForKey(issuer),
     subject: distinguishedNameForKey(key),
     validity: new x509.Validity(CERTIFICATE_VALIDITY),
@@ -61,8 +73,9 @@ function signCertificate(key: KeyObject, issuer: KeyObject, extensions: x509.Ext
       ),
     ]),
   });
-  const signatureValue = Uint8Array.from(sign(null, Buffer.from(AsnConvert.serialize(tbsCertificate)), issuer)).buffer;
-  const signed = new x509.Certificate({ tbsCertificate, signatureAlgorithm: ED25519, signatureValue });
+  const content = Buffer.from(AsnConvert.serialize(tbsCertificate));
+  const signatureValue = Uint8Array.from(isEcdsa ? signWithEcdsa(content, issuer) : sign(null, content, issuer)).buffer;
+  const signed = new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue });
   return new X509Certificate(Buffer.from(AsnConvert.serialize(signed))).toString();
 }
 

@@ -24,6 +24,9 @@ interface JournalRecord {
 /** The number of lines per server without `--lines` and `--since`. */
 export const DEFAULT_LOG_LINES = { once: 100, follow: 10 };
 
+export const JOURNALCTL =
+  "sudo -n env TZ=UTC journalctl --quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT,UNIT";
+
 /** Matches the application's services, except the agent and the template unit that sends releases to peers. */
 const APP_UNIT_PATTERN = /^\/etc\/systemd\/system\/(app(?!-agent\.)(?:-[\w-]+)?)\.service$/;
 
@@ -59,10 +62,7 @@ function buildJournalCommand(files: readonly { path: string }[], { follow, since
     .flatMap((unit) => (unit.startsWith("app-job-") ? [unit, `${unit}.run`] : [unit]));
   // The state lists no units for a server whose first deployment failed.
   if (units.length === 0) units.push("app", "'app-*'");
-  const journalctl = [
-    "sudo -n env TZ=UTC journalctl --quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT,UNIT",
-    ...units.map((unit) => `--unit=${unit}.service`),
-  ].join(" ");
+  const journalctl = [JOURNALCTL, ...units.map((unit) => `--unit=${unit}.service`)].join(" ");
   const print = `exec ${journalctl}${follow ? " --follow" : ""}`;
   const printLast = `${print} --lines=${lines ?? DEFAULT_LOG_LINES[follow ? "follow" : "once"]}`;
   if (since === undefined) return printLast;
@@ -78,12 +78,18 @@ export function toJournalTime(since: string): string {
   return /^(\d+ ?[a-z]+)+$/.test(since) ? `-${since}` : since.replace(/^([\d-]+)T([\d:.]+)Z?$/, "$1 $2");
 }
 
-function parseLogEntry(server: string, json: string): LogEntry {
+/** Parses a line that {@link JOURNALCTL} prints. `label` replaces the name of the unit. */
+export function parseLogEntry(server: string, json: string, label?: string): LogEntry & { message: string } {
   const record = JSON.parse(json) as JournalRecord;
   const microseconds = Number(record.__REALTIME_TIMESTAMP);
-  const source = (record.UNIT ?? record._SYSTEMD_UNIT ?? "app").replaceAll(/^app-|\..*/g, "");
+  const source = label ?? (record.UNIT ?? record._SYSTEMD_UNIT ?? "app").replaceAll(/^app-|\..*/g, "");
   const prefix = `${server} ${new Date(microseconds / 1000).toISOString()} ${source}: `;
+  const message = Buffer.from(record.MESSAGE ?? "").toString();
   // Logs contain text from the application's clients, which must not control the operator's terminal.
-  const lines = stripVTControlCharacters(Buffer.from(record.MESSAGE ?? "").toString()).split("\n");
-  return { microseconds, text: lines.map((line) => `${(prefix + line).replaceAll(/(?!\t)\p{Cc}/gu, "")}\n`).join("") };
+  const lines = stripVTControlCharacters(message).split("\n");
+  return {
+    microseconds,
+    message,
+    text: lines.map((line) => `${(prefix + line).replaceAll(/(?!\t)\p{Cc}/gu, "")}\n`).join(""),
+  };
 }

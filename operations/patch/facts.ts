@@ -7,7 +7,7 @@ export interface ServerUpdateStatus {
   heldPackages: HeldPackage[];
   /** Packages that an earlier update left partly installed. */
   partlyInstalled: string[];
-  /** The cluster daemons on this server that still use replaced binaries or libraries, and will be restarted. */
+  /** The cluster daemons on this server that still use replaced binaries, libraries or settings, and will be restarted. */
   daemonsNeedingRestart: string[];
   /** The reasons why the server needs a reboot. Empty if it needs none. */
   rebootReasons: string[];

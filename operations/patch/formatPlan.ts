@@ -72,7 +72,7 @@ function formatServerPlan(
     ...(partlyInstalled.length === 0
       ? []
       : [indent(`partly installed by an earlier update: ${partlyInstalled.join(", ")}`)]),
-    ...(stale.length === 0 ? [] : [indent(`will restart to load updated files: ${stale.join(", ")}`)]),
+    ...(stale.length === 0 ? [] : [indent(`will restart to load updated files or settings: ${stale.join(", ")}`)]),
     ...held.map(({ name: what, installed, candidate, why }) =>
       indent(`held back: ${what} ${installed}, although ${candidate} is available (${why})`),
     ),

@@ -81,6 +81,12 @@ function buildPlotQueries(window: string) {
     memory: "100 * max by (role) (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes)",
     // As in df and the alerts, blocks that are reserved for root don't count.
     disk: "100 * max by (role) (1 - node_filesystem_avail_bytes / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes))",
+    connections: `max(max_over_time(ha_cluster_database_connections[${window}]))`,
+    connectionLimit: "min(ha_cluster_database_connection_limit)",
+    // Each database engine reports only one of these two.
+    lagSize: `max(max_over_time(ha_cluster_database_lag_bytes[${window}])) / 2^20`,
+    lagTransactions: `max(max_over_time(ha_cluster_database_lag_transactions[${window}]))`,
+    databaseSize: "max(ha_cluster_database_size_bytes) / 2^30",
   };
 }
 

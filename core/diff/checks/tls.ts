@@ -8,6 +8,7 @@ import {
   getDatabaseTlsLevel,
   type DatabaseTlsLevel,
 } from "../../tiers/database/tls";
+import { getDatabaseEngine } from "../../tiers/database/engines";
 import type { Change } from "../change";
 import type { Deployed } from "../../state/deployed";
 import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
@@ -99,7 +100,8 @@ function findOtherTlsModes({ database }: Plan, deployed: Deployed): DatabaseTlsL
     deployed.servers
       .flatMap((server) => listPossiblyDeployedConfigs(server, deployed))
       .filter((each) => each.has(path));
-  const members = [`/etc/ha-cluster/${cluster.engine}`, WITNESS_SETTINGS_FILE].flatMap(configsWith);
+  const witnessFiles = getDatabaseEngine(cluster).tls.roles.includes("witness") ? [WITNESS_SETTINGS_FILE] : [];
+  const members = [`/etc/ha-cluster/${cluster.engine}`, ...witnessFiles].flatMap(configsWith);
   const nodeModes = members.map(({ databaseTlsLevel }) => databaseTlsLevel);
   // An application server's files show only whether it has a CA file, which means `database.tls` is `used` or
   // `required`.

@@ -24,6 +24,7 @@ set -eu
 #   validate_config         Checks the new files in $VIEW with the role's own daemons.
 #   forbidden_sysctls       Prints the kernel settings that were set outside ha-cluster and that a push reverts.
 #   describe_ongoing_sync   Prints any work that continues after an interrupted push. Output prevents the rollback.
+#   pending_restart         Prints the settings that wait for a restart, which `ha-cluster patch` then carries out.
 #   step_down               Hands over the writer role if this server holds it, and stays in service.
 #   stops_all_daemons       Prints any text if leave_service stops all of the role's daemons.
 #   post_push               Runs after every push, package update or release of a host, even a failed one.

@@ -94,6 +94,23 @@ export interface DatabaseEngine {
     /** The warning that tells the operator which writes the quorum recovery may lose. */
     dataLossWarning: string;
   };
+  tls: {
+    /** The type of the certificates' keys. Changing it replaces the CA of every deployed cluster. */
+    keyKind: "ed25519" | "ecdsa";
+    /** The roles of the servers that get the certificates. */
+    roles: string[];
+    restartsOnRotation: boolean;
+  };
+  /** Where slow queries are in a node's journal. */
+  slowQueryLog: {
+    unit: string;
+    /** For a unit that logs other things too. A message continues in the lines that begin with a tab. */
+    filter?: {
+      /** A Perl regular expression for the first line of any message of the database server. */
+      message: string;
+      slowQuery: RegExp;
+    };
+  };
   witness: WitnessDefinition;
   dumpFormat: DumpFormat;
   /** The server script that permits the first node to bootstrap the cluster. */
@@ -153,6 +170,8 @@ export interface DatabaseNodeStatus {
   drift: StatusMismatch[];
   /** A problem on the database node that pushing the configuration again does not repair. */
   warning?: StatusMismatch & { hint: string };
+  /** The change of a setting that waits for the operator to restart the node. */
+  pendingRestart?: string;
   unreplicated?: UnreplicatedTable[];
   /** The tables that can stall replication because they have no primary key, each with the SQL that adds one. */
   tablesWithoutPrimaryKey?: { name: string; fix: string }[];

@@ -14,7 +14,7 @@ export const DATABASE_TLS_LEVELS = ["none", "offered", "used", "required"] as co
 export type DatabaseTlsLevel = (typeof DATABASE_TLS_LEVELS)[number];
 
 /**
- * Defines the stack file key `database.tls`. A database engine that supports it records the value in a `TLS=` line of
+ * Defines the stack file key `database.tls`. Each database engine records the value in a `TLS=` line of
  * its settings file. The engine also has a script `NAME-certificates.sh`, which receives the certificates that override
  * {@link DATABASE_CERTIFICATES_FILE} during a password rotation.
  */
@@ -26,11 +26,11 @@ export const DATABASE_TLS_SETTING: EngineSettingDefinition = {
   ).register(docs, {
     description: "[TLS](database-tls.md) for replication and client connections",
     default: "`none`",
-    limits: "`none`, `offered`, `used` or `required`; Galera only",
+    limits: "`none`, `offered`, `used` or `required`",
   }),
   effect: "restart",
   details:
-    "Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Servers restart one at a time, except between `used` and `required`",
+    "Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Servers restart one at a time, except Galera's between `used` and `required`",
 };
 
 /** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */
@@ -43,4 +43,11 @@ export function getDatabaseTlsLevel({ settings }: Pick<DatabaseCluster, "setting
 /** Whether the cluster's `database.tls` value is `step` or a stricter one. */
 export function isTlsLevelAtLeast(cluster: Pick<DatabaseCluster, "settings">, step: DatabaseTlsLevel): boolean {
   return DATABASE_TLS_LEVELS.indexOf(getDatabaseTlsLevel(cluster)) >= DATABASE_TLS_LEVELS.indexOf(step);
+}
+
+/** Renders the lines of a node's settings file that node/database-tls.sh reads. */
+export function renderTlsSettings(cluster: DatabaseCluster): string {
+  return isTlsLevelAtLeast(cluster, "offered")
+    ? `TLS=${getDatabaseTlsLevel(cluster)}\nCERTIFICATES=${DATABASE_CERTIFICATES_FILE}\n`
+    : "";
 }

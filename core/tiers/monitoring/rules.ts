@@ -259,6 +259,15 @@ const CAPACITY_RULES: Record<string, AlertRule> = {
     summary: `{{ $value }} requests wait on ${listAffectedServers(QUEUED)}, because the application can't keep up`,
     command: "ha-cluster logs --since 15m",
   },
+  DatabaseConnectionsHigh: {
+    // Automatically sized applications may use up to 90%; see planDatabaseShare.ts.
+    expr: `${byServer("ha_cluster_database_connections / ha_cluster_database_connection_limit")} > 0.9`,
+    for: "2m",
+    severity: "warning",
+    summary:
+      "{{ $value | humanizePercentage }} of the database connections on <server> are in use. Look for slow queries, or raise max_connections",
+    command: "ha-cluster logs --slow-queries --since 15m",
+  },
   DiskAlmostFull: {
     expr: `${DISK_FREE} < 0.1 or ${byServer(`node_filesystem_files_free{job="${JOBS.node}"} / node_filesystem_files`, "mountpoint")} < 0.1`,
     for: "5m",

@@ -152,7 +152,21 @@ function listPlots({ series }: MetricHistory): TimePlot[] {
     { title: "CPU", note: "%, busiest server per role", unit: "%", lines: toRoles(series.cpu) },
     { title: "Memory", note: "%, fullest server per role", unit: "%", lines: toRoles(series.memory) },
     { title: "Disk", note: "%, fullest disk per role", unit: "%", lines: toRoles(series.disk) },
+    ...listDatabasePlots(series),
   ];
+}
+
+function listDatabasePlots(series: MetricHistory["series"]): TimePlot[] {
+  const toLines = (list: MetricSeries[], name: string, colour = "lane-1"): PlotLine[] =>
+    list.map(({ values }) => ({ name, colour, values }));
+  const connections = [...toLines(series.connections, "In use"), ...toLines(series.connectionLimit, "Limit", "bad")];
+  const lag = (list: MetricSeries[]): PlotLine[] => toLines(list, "Slowest replica");
+  return [
+    { title: "Database connections", note: "busiest server", unit: "", lines: connections },
+    { title: "Replication lag", note: "in MiB", unit: " MiB", lines: lag(series.lagSize) },
+    { title: "Replication lag", note: "in transactions", unit: "", lines: lag(series.lagTransactions) },
+    { title: "Database size", note: "in GiB", unit: " GiB", lines: toLines(series.databaseSize, "All databases") },
+  ].filter(({ lines }) => lines.length > 0);
 }
 
 function renderDetails({ title, rows, notes = [] }: StatusSection): string {

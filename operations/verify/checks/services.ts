@@ -117,6 +117,15 @@ function checkDatabaseNode(
   const expectedSize = (filesOf(machine).findSetting("NODES") ?? "").split(" ").length;
   const findings = state.drift.map((each) => createRedeployFinding("config", { ...base, ...each }));
   if (state.warning) findings.push({ ...base, severity: "warning", ...state.warning });
+  if (state.pendingRestart !== undefined)
+    findings.push({
+      ...base,
+      severity: "warning",
+      what: title,
+      expected: "no pending restart",
+      found: `a restart is pending: ${state.pendingRestart}`,
+      hint: "ha-cluster patch, which restarts the databases one at a time",
+    });
   if (
     state.dataNodeCount === expectedSize ||
     (state.dataNodeCount < expectedSize && state.dataNodeCount >= expectedSize - absent)

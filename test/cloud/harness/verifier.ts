@@ -25,12 +25,12 @@ export class Verifier {
     return { code, found: (JSON.parse(stdout) as { findings: JsonFinding[] }).findings };
   }
 
-  /** Waits until `verify` reports no finding. */
-  async waitUntilClean(): Promise<void> {
+  /** Waits until `verify` reports no finding, except those that match `expected`. */
+  async waitUntilClean(expected?: RegExp): Promise<void> {
     await until(
       "`verify` to report no finding",
       () => this.findings(),
-      ({ code, found }) => code === 0 && found.length === 0,
+      ({ code, found }) => code === 0 && found.every((finding) => expected?.test(finding.found)),
       { seconds: 90 },
     );
   }

@@ -56,5 +56,5 @@ export async function assertStatusShowsAlert(stack: Stack, alertName: string, ex
   const page = readFileSync(file, "utf8");
   assert.ok(page.includes(`<h3>${alertName}</h3>`), `${file} lacks the alert`);
   const plots = page.split("<figure").filter((plot) => plot.includes('class="line"'));
-  assert.equal(plots.length, 6, `every plot in ${file} needs data`);
+  assert.equal(plots.length, 9, `every plot in ${file} needs data`);
 }

@@ -48,6 +48,7 @@ for (const release of ["1ccc81ab", "65dddb98"])
       assert.deepEqual(await readSecretChecksums(), checksums);
       for (const name of STORES) await assertPeerPortsClosed(name);
       await stack.up(["--expect-no-changes"]);
-      await new Verifier(stack).waitUntilClean();
+      // The new size of shared_buffers waits for the operator.
+      await new Verifier(stack).waitUntilClean(/^a restart is pending/);
     });
   });

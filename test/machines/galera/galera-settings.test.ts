@@ -1,7 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { until } from "../../../clients/poll";
+import { galera } from "../../../core/tiers/database/galera/galera";
+import { parseServerUpdateStatus } from "../../../operations/patch/facts";
 import { countLostWrites } from "../../support/monitors/writes";
 import { ALL_NODES } from "../harness/database-faults";
+import {
+  collectDatabaseMetrics,
+  fakeMemory,
+  readSlowQueryLog,
+  waitForSlowQuery,
+} from "../harness/databaseObservations";
 import { assertDone, mainPid } from "../harness/databases";
 import { SMALL_MARIADB_FILE } from "../harness/machine";
 import { TestDatabaseCluster } from "../harness/rendered-databases";
@@ -33,12 +42,6 @@ async function pushWithoutRestart(settings: object): Promise<void> {
   assert.equal(await mainPid(cluster.servers[0]!), pid, stdout);
 }
 
-/** Changes the memory size that the first node's scripts read. */
-async function fakeMemory(gib: number): Promise<void> {
-  await cluster.servers[0]!.output(`echo 'MemTotal: ${gib * 1024 * 1024} kB' >/etc/meminfo
-sed -i 's|/proc/meminfo|/etc/meminfo|' /opt/ha-cluster/galera-sizes.sh`);
-}
-
 const SIZES = "@@innodb_buffer_pool_size >> 20, @@innodb_log_file_size >> 20, @@max_connections";
 const NOON_IN_BERLIN = "TIME(CONVERT_TZ('2024-07-01 10:00', 'UTC', 'Europe/Berlin'))";
 
@@ -57,9 +60,79 @@ test("a push loads outdated time zone tables again", async () => {
   assert.match(assertDone(await cluster.push(0)).stdout, /nothing to change/);
 });
 
+const runAsApplication = (statements: string) =>
+  cluster.runAsClient(
+    `MYSQL_PWD=$DATABASE_PASSWORD mariadb --skip-ssl -h $DATABASE_HOST -u app app <<'SQL'\n${statements}\nSQL`,
+  );
+
+test("slow queries reach the journal, without passwords or ha-cluster's own statements, and leave no file", async () => {
+  const writer = cluster.servers[await cluster.waitForWriter()]!;
+  assert.equal(await readSlowQueryLog(writer, galera, "1s"), "");
+  await writer.output(`mariadb -e "SET long_query_time = 0; SELECT 'by root'; CREATE USER a IDENTIFIED BY 'Hidden1'"`);
+  await runAsApplication(`SELECT 'fast'; SELECT 'first',\nSLEEP(1.1);
+SET long_query_time = 0; SELECT PASSWORD('Hidden2'); SELECT 'last'`);
+  const log = await waitForSlowQuery(writer, galera, "'last'");
+  assert.match(
+    log,
+    /^db \S+ slow: duration: \d{4} ms {2}app@app {2}rows examined: 0 {2}SELECT 'first', SLEEP\(1.1\);$/m,
+  );
+  assert.doesNotMatch(log, /fast|by root/);
+  for (const server of cluster.servers)
+    assert.equal(await server.output("journalctl -a | cat - /var/lib/mysql/*slow.log | grep Hidden || :"), "");
+  assert.equal(await writer.output("stat -c %s /var/lib/mysql/ha-cluster-slow.log"), "0");
+  await assert.rejects(readSlowQueryLog(writer, galera, "no time at all"), /Failed to parse/);
+});
+
+test("the metrics count the applications' connections, and the size of the databases", async () => {
+  const writer = cluster.servers[await cluster.waitForWriter()]!;
+  const before = await collectDatabaseMetrics(writer);
+  assert.deepEqual([before["connections"], before["lag_transactions"]], [0, 0]);
+  await runAsApplication(
+    "CREATE TABLE large (PRIMARY KEY (seq)) SELECT seq, REPEAT('x', 1000) filler FROM seq_1_to_20000",
+  );
+  const session = runAsApplication("DO SLEEP(300)").catch(() => "");
+  const read = () => collectDatabaseMetrics(writer);
+  const during = await until("the connection to be counted", read, ({ connections }) => connections === 1, {
+    seconds: 60,
+  });
+  await writer.output("mariadb -e 'KILL USER app'");
+  await session;
+  assert.equal(during["connection_limit"], Number(await writer.output("mariadb -Ne 'SELECT @@max_connections'")));
+  assert.ok(during["size_bytes"]! > before["size_bytes"]! + 20e6);
+});
+
+test("a new size of the write-set cache waits for a restart, after which the node catches up incrementally", async () => {
+  const node = cluster.servers[0]!;
+  const readSize = async () => /gcache.size = (\w+)/.exec(await select(0, "@@wsrep_provider_options"))![1];
+  const listRestarts = async () =>
+    parseServerUpdateStatus(assertDone(await node.patch("database", "look", "cached")).stdout).daemonsNeedingRestart;
+  const pid = await mainPid(node);
+  assert.deepEqual(await listRestarts(), []);
+  // The cache follows the disk once the test machine's size is gone.
+  await node.output(`sed -i /^write_set/d ${SMALL_MARIADB_FILE}`);
+  assert.match((await cluster.readStatus(0)).pendingRestart!, /from 128 to \d{3,4} MiB/);
+  cluster.keys = { writeSetCache: 256 };
+  assertDone(await cluster.push(0));
+  assert.deepEqual([await mainPid(node), await readSize()], [pid, "128M"]);
+  assert.match((await cluster.readStatus(0)).pendingRestart!, /from 128 to 256 MiB/);
+  assert.deepEqual(await listRestarts(), ["database"]);
+
+  // Fill the old cache more than once, so that it has wrapped around.
+  for (const letter of "abcd") await runAsApplication(`UPDATE large SET filler = REPEAT('${letter}', 1000)`);
+  await node.output("systemctl stop mariadb");
+  await cluster.servers[1]!.output("mariadb app -e 'DELETE FROM large WHERE seq > 7'");
+  const cursor = await node.output("journalctl -q -n 0 --show-cursor | sed 's/.*: //'");
+  await node.output("systemctl start mariadb");
+  await cluster.waitForWriter();
+  assert.match(await node.output(`journalctl -u mariadb --after-cursor '${cursor}'`), /IST received/);
+  assert.deepEqual([await readSize(), await select(0, "(SELECT COUNT(*) FROM app.large)")], ["256M", "7"]);
+  assert.equal((await cluster.readStatus(0)).pendingRestart, undefined);
+  await node.output(`echo write_set_cache = 256 >>${SMALL_MARIADB_FILE}`);
+});
+
 test("a running node is sized from its memory, and settings override the sizes", async (t) => {
-  await cluster.servers[0]!.output(`rm ${SMALL_MARIADB_FILE}`);
-  await fakeMemory(4);
+  await cluster.servers[0]!.output(`sed -i /^innodb/d ${SMALL_MARIADB_FILE}`);
+  await fakeMemory(cluster.servers[0]!, 4);
   // One session writes throughout the resize, and another keeps a transaction open.
   await cluster.servers[0]!.output("mariadb app -e 'CREATE TABLE writes (at DATETIME(6) PRIMARY KEY)'");
   const [longestGap] = await Promise.all([
@@ -81,7 +154,7 @@ mariadb -N app -e 'SELECT MAX(gap) / 1e6 FROM (SELECT TIMESTAMPDIFF(MICROSECOND,
 });
 
 test("a resized server gets new sizes at its next start", async () => {
-  await fakeMemory(2);
+  await fakeMemory(cluster.servers[0]!, 2);
   await cluster.servers[0]!.output("systemctl restart mariadb");
   await cluster.waitForWriter();
   assert.equal(await select(0, SIZES), "640 96 500");
@@ -91,7 +164,7 @@ test("dynamic settings are set and removed without a restart", async () => {
   const columns = "@@slow_query_log, @@long_query_time, QUOTE(@@sql_mode), @@time_zone, @@tx_isolation, @@init_connect";
   const defaults = await select(0, columns);
   await pushWithoutRestart({
-    slow_query_log: true,
+    slow_query_log: false,
     long_query_time: 0.5,
     sql_mode: "",
     default_time_zone: "+01:00",
@@ -99,7 +172,7 @@ test("dynamic settings are set and removed without a restart", async () => {
     init_connect: 'SET @a = "$(id) # text"',
     performance_schema: false, // not dynamic, but already off
   });
-  assert.equal(await select(0, columns), `ON 0.500000 '' +01:00 READ-COMMITTED SET @a = "$(id) # text"`);
+  assert.equal(await select(0, columns), `OFF 0.500000 '' +01:00 READ-COMMITTED SET @a = "$(id) # text"`);
   await pushWithoutRestart({});
   assert.equal(await select(0, columns), defaults);
 });

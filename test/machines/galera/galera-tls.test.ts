@@ -13,6 +13,7 @@ import type { DatabaseTlsLevel } from "../../../core/tiers/database/tls";
 import { countLostWrites } from "../../support/monitors/writes";
 import { bootApp, allowSampleApp } from "../harness/apps";
 import { ALL_NODES, databaseFaults } from "../harness/database-faults";
+import { countInTraffic } from "../harness/databaseObservations";
 import { assertDone } from "../harness/databases";
 import { PASSWORD, TestDatabaseCluster } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
@@ -60,26 +61,11 @@ async function applyTlsStep(tls: DatabaseTlsLevel): Promise<string> {
   return said;
 }
 
-/** Counts how often `word` appears in a node's network traffic while `happens` runs. */
-async function countInTraffic(at: number, word: string, happens: () => Promise<unknown>): Promise<number> {
-  await on(
-    at,
-    "rm -f /wire; systemd-run -q --collect -u listens tcpdump -Z root -B 200000 --immediate-mode -Ui eth0 -w /wire",
-  );
-  await until("tcpdump to start capturing", () => on(at, "find /wire -size +1 || :"), Boolean, { seconds: 30 });
-  await happens();
-  const count = async (text: string) => Number(await on(at, `grep -aoF ${text} /wire | wc -l`));
-  await cluster.runAsClient(`curl -s http://${cluster.address(at)}:9200/the-last-word`);
-  await until("the end marker to appear in the capture", () => count("the-last-word"), Boolean, { seconds: 30 });
-  await on(at, "systemctl stop listens");
-  return count(word);
-}
-
 /** Counts plaintext copies of a new row in the writer's client and replication traffic. */
 async function countPlaintextInWrite(trusts?: number): Promise<number> {
   const word = randomUUID();
   const writes = async () => assert.equal(await queryAsClient(`INSERT INTO words VALUES ('${word}')`, trusts), "");
-  return countInTraffic(await cluster.waitForWriter(), word, writes);
+  return countInTraffic(cluster, await cluster.waitForWriter(), word, writes);
 }
 
 /** Counts plaintext copies of a row in a full state transfer to a recreated server. */
@@ -90,8 +76,10 @@ async function countPlaintextInTransfer(): Promise<number> {
   await cluster.createServer(0);
   await cluster.waitForWriter([1, 2]);
   // Capture on the joiner, because the donor depends on which node is the writer.
-  const count = await countInTraffic(0, word, async () => assertDone(await cluster.push(0)));
+  const count = await countInTraffic(cluster, 0, word, async () => assertDone(await cluster.push(0)));
   assert.equal(await on(0, first), word);
+  // Nothing could empty a slow query log that the transfer had deleted.
+  assert.match(await on(0, "readlink /proc/$(pidof mariadbd)/fd/*"), /slow\.log$/m);
   await cluster.waitForWriter();
   return count;
 }

@@ -23,6 +23,12 @@ const UNUSED_GENERATORS = [
 
 /** Overrides MariaDB's automatic sizes, because a test machine sees all of the host's memory and disk. */
 export const SMALL_MARIADB_FILE = "/etc/mysql/conf.d/test-machine.cnf";
+const SMALL_MARIADB_OPTIONS = `[mysqld]
+innodb_buffer_pool_size = 128M
+innodb_log_file_size = 96M
+[ha-cluster]
+write_set_cache = 128
+`;
 
 /** A Debian container that runs its own systemd under systemd-nspawn, in a network namespace. */
 export class Machine {
@@ -61,7 +67,7 @@ export class Machine {
       "/etc/systemd/system/ssh.service.d/test.conf",
       "[Unit]\nConditionPathExistsGlob=/etc/ssh/ssh_host_*_key\n",
     );
-    if (!bare) this.write(SMALL_MARIADB_FILE, "[mysqld]\ninnodb_buffer_pool_size = 128M\ninnodb_log_file_size = 96M\n");
+    if (!bare) this.write(SMALL_MARIADB_FILE, SMALL_MARIADB_OPTIONS);
     this.installScripts();
     this.start();
     await this.waitForTarget("multi-user.target");

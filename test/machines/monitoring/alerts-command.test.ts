@@ -166,10 +166,21 @@ test("Chromium shows the alerts, and the day of the Prometheus that recorded it"
   const html = renderStatusPage({ stack: "dev", now: NOW, status, sections: listStatusSections(status, NOW), history });
   assert.equal(/class="line" d="([^"]*)/.exec(html)![1]!.match(/M/g)!.length, 2, "the missing hour is a gap");
   for (const { text, ...layout } of await inspectInChromium(html)) {
-    assert.deepEqual(layout, { overflow: 0, activeElements: 0, lines: 6 });
+    assert.deepEqual(layout, { overflow: 0, activeElements: 0, lines: 10 });
     assert.ok(text.includes(HOSTILE_TEXT));
     assert.match(text, /needs attention.*8[23]\dK\s+requests in 24 hours\s+10%.*recorded by dev-lb-dc2/s);
-    assert.deepEqual(text.match(/(?<=peak ).*/g), ["10/s", "1/s", "40 ms", "25%", "60%", "80%"]);
+    assert.deepEqual(text.match(/(?<=peak ).*/g), [
+      "10/s",
+      "1/s",
+      "40 ms",
+      "25%",
+      "60%",
+      "80%",
+      "30",
+      "197",
+      "2 MiB",
+      "3 GiB",
+    ]);
   }
 });
 

@@ -23,6 +23,10 @@ export function buildRecordedDay(end: number): string {
     [`node_filesystem_size_bytes{${node}}`]: 125,
     [`node_filesystem_free_bytes{${node}}`]: 45,
     [`node_filesystem_avail_bytes{${node}}`]: 20,
+    [`ha_cluster_database_connections{${node}}`]: 30,
+    [`ha_cluster_database_connection_limit{${node}}`]: 197,
+    [`ha_cluster_database_lag_bytes{${node}}`]: 2 ** 21,
+    [`ha_cluster_database_size_bytes{${node}}`]: 3 * 2 ** 30,
   };
   const lines: string[] = [];
   for (let time = end - 86_700; time <= end; time += 60) {

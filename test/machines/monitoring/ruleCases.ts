@@ -54,6 +54,8 @@ function describeServer(name: string, role: string): Series {
     ha_cluster_security_updates_since_timestamp_seconds: name === "db1" ? `${-DAY}` : "0",
     'ha_cluster_problem check="health",text="broken"': "_",
     ...(role === "database" && {
+      ha_cluster_database_connections: "180",
+      ha_cluster_database_connection_limit: "200",
       'ha_cluster_backup_failing name="database"': "0",
       'ha_cluster_problem check="backup",name="database",text="refused"': "_",
       'ha_cluster_recovery_gap name="database"': "0",
@@ -246,6 +248,13 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     { queued_requests: "10+5", "current_queue.*lb2": "7" },
     {},
     "47 requests wait on app1, lb2, because the application can't keep up",
+  ],
+  [
+    "DatabaseConnectionsHigh",
+    5,
+    { "database_connections.*db1": "190" },
+    on("db1"),
+    "95% of the database connections on db1 are in use. Look for slow queries, or raise max_connections",
   ],
   ["DiskAlmostFull", 40, { "(avail|free)_bytes.*db1": "50" }, ROOT_DISK, "/ on db1 has 5% of its space or inodes left"],
   ["DiskAlmostFull", 8, { "files_free.*db1": "2" }, ROOT_DISK, "/ on db1 has 2% of its space or inodes left"],

@@ -3,6 +3,7 @@ import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
 import { countLostWrites } from "../../support/monitors/writes";
 import { ALL_NODES } from "../harness/database-faults";
+import { fakeMemory } from "../harness/databaseObservations";
 import { assertDone } from "../harness/databases";
 import { PostgresCluster } from "../harness/postgresql";
 import { POSTGRESQL_VERSION } from "../harness/image";
@@ -18,6 +19,7 @@ before(async () => {
   site = Site.open();
   cluster = await PostgresCluster.build(site, KEYS);
   await cluster.waitForWriter();
+  for (const server of cluster.servers) await fakeMemory(server, 2);
 });
 after(() => site.close());
 
@@ -84,7 +86,7 @@ test("max_connections is raised and lowered on all nodes without losing a write"
   });
   assert.equal(lost, 0);
   await assertSetting("max_connections", "200");
-  await assertSetting("shared_buffers", "128MB");
+  await assertSetting("shared_buffers", "512MB");
 });
 
 test("a library is preloaded only when the last node has it", async () => {

@@ -146,7 +146,8 @@ class PostgreSQL(Database):
     def connect(self, **told):
         import psycopg2
 
-        return psycopg2.connect(**told)
+        trusted = os.environ.get("DATABASE_CA_FILE")
+        return psycopg2.connect(**told, sslmode=trusted and "verify-full", sslrootcert=trusted)
 
 
 class Galera(Database):

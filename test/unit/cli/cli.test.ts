@@ -35,6 +35,7 @@ const INVALID_USAGE: [commandLine: string, message: RegExp][] = [
   ["replace --unheard", /missing required argument 'server'/],
   ["patch --reboot perhaps", /--reboot.*needed/],
   ["patch lb-dc1", /--only lb-dc1/],
+  ["logs --slow-queries --target deploy.json --key id", /a deploy key cannot read the slow queries/],
   ["ssh lb-dc1 --stack acme", /put --stack before the server name/],
   ["init --stack ../acme", /invalid stack name/],
   ["release --nonsense", /unknown option/],

@@ -2,7 +2,7 @@ import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file";
 import { renderSystemdSandbox, renderSandboxDropIn, TMPDIR_ON_DISK } from "../../../base/confinement";
 import { type DatabaseCluster, type DatabaseNode, renderClusterMemberSettings } from "../cluster";
 import { renderServerSettings } from "../serverSettings";
-import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast, getDatabaseTlsLevel } from "../tls";
+import { isTlsLevelAtLeast, getDatabaseTlsLevel, renderTlsSettings } from "../tls";
 import type { WitnessDefinition } from "../engine";
 
 /** The path of the configuration file that MariaDB reads only at startup. */
@@ -60,7 +60,26 @@ collation_server = utf8mb4_general_ci
 innodb_snapshot_isolation = OFF
 `;
 
+export const SLOW_QUERY_UNIT = file(
+  "/etc/systemd/system/galera-slow-queries.service",
+  `[Unit]
+Description=MariaDB's slow queries
+StartLimitIntervalSec=0
+
+[Service]
+User=mysql
+ExecStart=${SERVER_SCRIPTS_DIR}/galera-slow-queries.pl /var/lib/mysql/ha-cluster-slow.log
+Restart=always
+RestartSec=5
+CapabilityBoundingSet=
+${renderSystemdSandbox()}
+[Install]
+WantedBy=multi-user.target
+`,
+);
+
 export const GALERA_STATIC_UNIT_FILES = [
+  SLOW_QUERY_UNIT,
   file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SERVER_SCRIPTS_DIR}/galera-status.sh`)),
   file("/etc/systemd/system/galera-boot.service", renderGaleraRejoinUnit(`${SERVER_SCRIPTS_DIR}/galera-boot.sh`)),
 ];
@@ -79,6 +98,7 @@ export function renderGaleraFiles(cluster: DatabaseCluster, node: DatabaseNode):
     renderSandboxDropIn("mariadb", { PrivateTmp: undefined }),
     file("/etc/systemd/system/galera-status.socket", renderStatusSocket(cluster, node)),
     ...renderStateTransferFiles(cluster),
+    ...renderWriteSetCacheFiles(cluster),
     ...renderMariadbClientFiles(cluster),
     ...GALERA_STATIC_UNIT_FILES,
   ];
@@ -100,6 +120,14 @@ function renderStateTransferFiles(cluster: DatabaseCluster): ConfigFile[] {
   return above === undefined
     ? []
     : [file("/etc/mysql/ha-cluster-transfers", `ABOVE=${above}\nTLS=${getDatabaseTlsLevel(cluster)}\n`)];
+}
+
+/** MariaDB ignores this option group. node/galera-sizes.sh reads it at the next start. */
+function renderWriteSetCacheFiles(cluster: DatabaseCluster): ConfigFile[] {
+  const size = cluster.settings.writeSetCache as number | undefined;
+  return size === undefined
+    ? []
+    : [file("/etc/mysql/mariadb.conf.d/64-ha-cluster-cache.cnf", `[ha-cluster]\nwrite_set_cache = ${size}\n`)];
 }
 
 /**
@@ -203,12 +231,6 @@ function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode): str
 DATABASE=${cluster.database}
 DATABASE_USER=${cluster.user}
 ${renderTlsSettings(cluster)}`;
-}
-
-function renderTlsSettings(cluster: DatabaseCluster): string {
-  return isTlsLevelAtLeast(cluster, "offered")
-    ? `TLS=${getDatabaseTlsLevel(cluster)}\nCERTIFICATES=${DATABASE_CERTIFICATES_FILE}\n`
-    : "";
 }
 
 /** HAProxy checks this socket to see whether the node is synced. An unsynced node accepts connections but returns error 1047. */

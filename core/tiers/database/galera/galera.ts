@@ -13,6 +13,7 @@ import {
   renderGaleraFiles,
   renderMariadbClientFiles,
   GALERA_WITNESS,
+  SLOW_QUERY_UNIT,
 } from "./files";
 import { MARIADB_SETTING_RULES } from "./settingRules";
 import { findAccountDrift } from "../users/users";
@@ -56,6 +57,13 @@ export const galera: DatabaseEngine = {
       message:
         "MariaDB: the buffer pool, redo log and connection limit now follow the server's size, without a restart; `database.settings: { innodb_buffer_pool_size: 128M, innodb_log_file_size: 96M, max_connections: 151 }` restores the earlier sizes",
     },
+    {
+      path: SLOW_QUERY_UNIT.path,
+      before: /^$/,
+      after: /./,
+      message:
+        "MariaDB: slow queries now go to `ha-cluster logs --slow-queries`, and the write-set cache follows the disk's size from the next restart, such as by `ha-cluster patch`; `database.settings: { slow_query_log: false }` and `database.writeSetCache: 128` restore the earlier values",
+    },
   ],
   settingDefinitions: {
     tls: DATABASE_TLS_SETTING,
@@ -68,6 +76,16 @@ export const galera: DatabaseEngine = {
       }),
       effect: "reload",
       details: "MariaDB does not restart. The new `enforceInnodb` value applies to new database connections",
+    },
+    writeSetCache: {
+      schema: wholeNumber("a number of MiB", 128, 1_000_000, 4096).register(docs, {
+        description:
+          "The size in MiB of Galera's write-set cache. A returning node needs a full state transfer if it has missed more than this",
+        default: "[follows the disk](database-settings.md#automatic-sizes)",
+        limits: "Galera only",
+      }),
+      effect: "reload",
+      details: "MariaDB does not restart. The new size [waits for a restart](database-settings.md#pending-restarts)",
     },
     mariabackupAbove: {
       schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024).register(docs, {
@@ -113,6 +131,13 @@ export const galera: DatabaseEngine = {
       configLoadedAtStartOf: "unit",
     },
     {
+      unit: "galera-slow-queries.service",
+      runMode: "always",
+      configPaths: NO_CONFIG_FILES_PATTERN,
+      configLoadedAtStartOf: "unit",
+      requiresFile: SLOW_QUERY_UNIT.path,
+    },
+    {
       unit: "galera-boot.service",
       runMode: "boot",
       configPaths: NO_CONFIG_FILES_PATTERN,
@@ -131,6 +156,8 @@ export const galera: DatabaseEngine = {
     dataLossWarning:
       "Writes that the lost nodes acknowledged after this node lost contact with them are missing. If all nodes lost power together, the writer's last transactions may be missing.",
   },
+  tls: { keyKind: "ed25519", roles: ["database", "witness"], restartsOnRotation: true },
+  slowQueryLog: { unit: "galera-slow-queries" },
   witness: GALERA_WITNESS,
   dumpFormat: MARIADB_DUMP,
   bootstrapScript: "galera-founding.sh",
@@ -147,7 +174,7 @@ export const galera: DatabaseEngine = {
       problems.push({ what: "ready", expected: SYNCED_WSREP_READY, found: value("ready") });
     const cluster = value("cluster_state_uuid");
     const waiting = Number(value("local_recv_queue"));
-    const [tls, version] = ["tls", "version"].map((each) => facts.get(each));
+    const [tls, version, pendingRestart] = ["tls", "version", "restart"].map((each) => facts.get(each));
     const unreplicated = parseUnreplicatedTables(facts.get("unreplicated") ?? "");
     const tablesWithoutPrimaryKey = [...facts]
       .filter(([key]) => key.startsWith("no-primary-key-"))
@@ -169,6 +196,7 @@ export const galera: DatabaseEngine = {
           hint: "this node slows down all writes: check its load, its disk and its locks (SHOW PROCESSLIST)",
         },
       }),
+      ...(pendingRestart && { pendingRestart }),
       ...(unreplicated.length > 0 && { unreplicated }),
       ...(tablesWithoutPrimaryKey.length > 0 && { tablesWithoutPrimaryKey }),
       ...(facts.has("schema") && { tableChecksums: parseTableChecksums(facts.get("schema")!) }),

@@ -87,6 +87,8 @@ database_health_problem() {
 
 database_leave_service() { call_engine_hook leave_service; }
 
+database_pending_restart() { call_engine_hook pending_restart; }
+
 database_step_down() { call_engine_hook step_down; }
 
 database_stops_all_daemons() { echo yes; }

@@ -1,5 +1,6 @@
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
+import { readShellConstant } from "../../../base/shell";
 import {
   type DatabaseCluster,
   type DatabaseNode,
@@ -8,11 +9,17 @@ import {
 } from "../cluster";
 import type { WitnessDefinition } from "../engine";
 import { renderServerSettings } from "../serverSettings";
+import { getDatabaseTlsLevel, isTlsLevelAtLeast, renderTlsSettings } from "../tls";
 import { withPreloadedLibraries } from "./extensions";
 
 export const POSTGRESQL_PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
 
-export const DEFAULT_MAX_CONNECTIONS = 200;
+export const DEFAULT_MAX_CONNECTIONS = readShellConstant(
+  "core/tiers/database/postgresql/node/postgresql-defaults.sh",
+  "DEFAULT_MAX_CONNECTIONS",
+);
+
+const TLS_FOLDER = readShellConstant("core/tiers/database/postgresql/node/postgresql-ask.sh", "PG_TLS_FOLDER");
 
 /** The lowest `ttl` that current Patroni releases accept. */
 export const PATRONI_MIN_TTL = 20;
@@ -124,8 +131,9 @@ DATABASE=${cluster.database}
 DATABASE_USER=${cluster.user}
 EXTENSIONS="${settings.extensions.join(" ")}"
 EXTENSION_PACKAGES="${settings.extensionPackages.join(" ")}"
+SLOW_QUERY_TIME=1s
 SETTINGS="synchronous_mode=true failsafe_mode=${String(failsafe)} synchronous_mode_strict=${String(strict)} ttl=${leaderTtl} loop_wait=1 retry_timeout=${retry} ${sender}"
-`;
+${renderTlsSettings(cluster)}`;
 }
 
 /**
@@ -136,10 +144,12 @@ SETTINGS="synchronous_mode=true failsafe_mode=${String(failsafe)} synchronous_mo
  * `bootstrap` applies only once. After that its `dcs` section is stored in etcd, where the operator may tune it.
  */
 function renderPatroniConfig(
-  { name: scope, possiblePeers }: DatabaseCluster,
+  cluster: DatabaseCluster,
   { name, address }: DatabaseNode,
   { watchdog }: PostgresqlSettings,
 ): string {
+  const { name: scope, possiblePeers } = cluster;
+  const tls = renderPatroniTlsOptions(cluster);
   // Patroni's default watchdog safety margin of 5 s leaves no time for one slow etcd response. A hung etcd can still
   // make the watchdog reset the primary's server.
   const watchdogConfig = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
@@ -175,18 +185,38 @@ postgresql:
   remove_data_directory_on_rewind_failure: true
   basebackup: { checkpoint: fast }
   authentication:
-    superuser: { username: postgres }
-    replication: { username: replicator }
+    superuser: { username: postgres${tls.client} }
+    replication: { username: replicator${tls.client} }
   parameters:
     unix_socket_directories: /run/postgresql
     wal_retrieve_retry_interval: 500ms
     # Else a standby gives up a backup whose rows the writer has cleared away.
     hot_standby_feedback: "on"
-  pg_hba:
+${tls.server}  pg_hba:
     - local all postgres peer
-${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all postgres all reject
-    - host all all all scram-sha-256
+${trusted.map((each) => `    - ${tls.peerType} ${each}/32 trust${tls.peerOptions}\n`).join("")}    - host all postgres all reject
+    - ${tls.clientType} all all all scram-sha-256
 `;
+}
+
+/**
+ * At `offered`, nodes already present their certificates, so that a peer at `used` accepts them. They verify only the
+ * CA, because the certificate names the internal VIP.
+ */
+function renderPatroniTlsOptions(cluster: DatabaseCluster) {
+  const [ca, node] = [`${TLS_FOLDER}/ca.pem`, `${TLS_FOLDER}/node.pem`];
+  const [isOffered, isUsed] = [isTlsLevelAtLeast(cluster, "offered"), isTlsLevelAtLeast(cluster, "used")];
+  return {
+    client: isOffered
+      ? `, sslmode: ${isUsed ? "verify-ca" : "prefer"}, sslrootcert: ${ca}, sslcert: ${node}, sslkey: ${node}`
+      : "",
+    server: isOffered
+      ? `    ssl: "on"\n    ssl_ca_file: ${ca}\n    ssl_cert_file: ${node}\n    ssl_key_file: ${node}\n`
+      : "",
+    peerType: isUsed ? "hostssl" : "host",
+    peerOptions: isUsed ? " clientcert=verify-ca" : "",
+    clientType: getDatabaseTlsLevel(cluster) === "required" ? "hostssl" : "host",
+  };
 }
 
 /** Renders etcd's systemd unit. `Type=notify` is avoided, because it would block the boot until etcd has a majority. */

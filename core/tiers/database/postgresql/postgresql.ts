@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
 import type { DatabaseEngine } from "../engine";
+import { DATABASE_TLS_SETTING } from "../tls";
 import { POSTGRESQL_DUMP } from "./dump";
 import { EXTENSION_SETTING_DEFINITIONS } from "./extensions";
 import {
@@ -42,6 +43,13 @@ export const postgresql: DatabaseEngine = {
   changedDefaults: [
     {
       path: POSTGRESQL_SCRIPT_SETTINGS,
+      before: /^(?!.*SLOW_QUERY_TIME)./s,
+      after: /SLOW_QUERY_TIME/,
+      message:
+        "PostgreSQL: memory settings now follow the server's size, and slow queries are logged, without a restart; shared_buffers waits for the next `ha-cluster patch`; `database.settings: { shared_buffers: 128MB, effective_cache_size: 4GB, maintenance_work_mem: 64MB, work_mem: 4MB, log_min_duration_statement: -1 }` restores the earlier values",
+    },
+    {
+      path: POSTGRESQL_SCRIPT_SETTINGS,
       before: / ttl=8 /,
       after: / ttl=20 /,
       message:
@@ -56,6 +64,7 @@ export const postgresql: DatabaseEngine = {
     },
   ],
   settingDefinitions: {
+    tls: DATABASE_TLS_SETTING,
     strict: {
       schema: booleanSchema().register(docs, {
         description:
@@ -167,13 +176,20 @@ export const postgresql: DatabaseEngine = {
     dataLossWarning:
       "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
   },
+  // libpq binds a SCRAM login to the digest of the certificate's signature, and Ed25519 has none. etcd, which is all
+  // that a witness runs, carries no rows.
+  tls: { keyKind: "ecdsa", roles: ["database"], restartsOnRotation: false },
+  // Patroni puts only one space after the severity.
+  slowQueryLog: { unit: "patroni", filter: { message: "[A-Z]:  ", slowQuery: /LOG: {2}duration: / } },
   witness: ETCD_WITNESS,
   dumpFormat: POSTGRESQL_DUMP,
   bootstrapScript: "postgresql-founding.sh",
   parseStatus: (facts) => {
     if (facts.size === 0) return undefined;
-    const [cluster, lacking, watchdog] = ["cluster", "lacking", "watchdog"].map((each) => facts.get(each));
-    const [parameters, extensions] = ["parameters", "extensions"].map((each) => facts.get(each));
+    const [cluster, lacking, watchdog, tls] = ["cluster", "lacking", "watchdog", "tls"].map((each) => facts.get(each));
+    const [parameters, extensions, pendingRestart] = ["parameters", "extensions", "restart"].map((each) =>
+      facts.get(each),
+    );
     return {
       problems: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
         .map(([what, healthy]) => ({ what, healthy, found: facts.get(what) ?? "does not answer" }))
@@ -181,6 +197,7 @@ export const postgresql: DatabaseEngine = {
         .map(({ what, healthy, found }) => ({ what, expected: healthy.join(" or "), found })),
       drift: [
         ...findAccountDrift(facts),
+        ...(tls ? [{ what: "TLS", expected: "as pushed", found: tls }] : []),
         ...(parameters ? [{ what: "database.settings", expected: "as pushed", found: `changed: ${parameters}` }] : []),
         ...(extensions ? [{ what: "database.extensions", expected: "created", found: `missing: ${extensions}` }] : []),
         ...(lacking
@@ -195,6 +212,7 @@ export const postgresql: DatabaseEngine = {
           hint: "provide a watchdog device (docs/postgresql.md), or remove database.watchdog",
         },
       }),
+      ...(pendingRestart && { pendingRestart }),
       ...(cluster && { cluster }),
       dataNodeCount: Number(facts.get("size") ?? 0),
     };

@@ -50,7 +50,7 @@ test("the patch plan shows the order, updates, held packages, reboots and impact
   2  acme-lb-dc1 (active): 3 updates (2 security); REBOOTS
        libssl3 3.0.11-1 → 3.0.14-1, linux-image-6.1.0-22-amd64 6.1.94-1 (new), tzdata 2024a → 2024b
        partly installed by an earlier update: man-db
-       will restart to load updated files: haproxy
+       will restart to load updated files or settings: haproxy
        held back: haproxy 2.6.12-1, although 2.6.13-1 is available (loadBalancers.packages.haproxy)
        held back: php 1, although 2 is available (apt keeps it back: apt-get install php says why)
        reboot required: kernel 6.1.0-21-amd64 runs, 6.1.0-22-amd64 is installed

@@ -31,7 +31,7 @@ static Connection connect() throws SQLException {
     String where = env("DATABASE_HOST") + ":" + env("DATABASE_PORT") + "/" + env("DATABASE_NAME");
     String url = POSTGRESQL ? "jdbc:postgresql://" + where + "?connectTimeout=2&socketTimeout=4"
         : "jdbc:mariadb://" + where + "?connectTimeout=2000&socketTimeout=4000";
-    if (env("DATABASE_CA_FILE") != null) url += "&useSsl=true&serverSslCert=" + env("DATABASE_CA_FILE");
+    if (env("DATABASE_CA_FILE") != null) url += (POSTGRESQL ? "&sslmode=verify-full&sslrootcert=" : "&useSsl=true&serverSslCert=") + env("DATABASE_CA_FILE");
     Connection database = DriverManager.getConnection(url, env("DATABASE_USER"), password());
     if (POSTGRESQL) return database;
     // A read sees every write that was confirmed before, through whichever node (Galera: causality check).

@@ -21,11 +21,12 @@ function connect(): PDO
 {
     $where = sprintf('host=%s;port=%d;dbname=%s', getenv('DATABASE_HOST'), getenv('DATABASE_PORT'), getenv('DATABASE_NAME'));
     ini_set('mysqlnd.net_read_timeout', '4');
+    $ca = getenv('DATABASE_CA_FILE');
     $database = new PDO(
-        POSTGRESQL ? "pgsql:$where;tcp_user_timeout=4000" : "mysql:$where",
+        POSTGRESQL ? "pgsql:$where;tcp_user_timeout=4000" . ($ca ? ";sslmode=verify-full;sslrootcert=$ca" : '') : "mysql:$where",
         getenv('DATABASE_USER'),
         getenv('DATABASE_PASSWORD') ?: trim(file_get_contents(getenv('DATABASE_PASSWORD_FILE'))),
-        [PDO::ATTR_TIMEOUT => 2] + (getenv('DATABASE_CA_FILE') ? [PDO::MYSQL_ATTR_SSL_CA => getenv('DATABASE_CA_FILE')] : []),
+        [PDO::ATTR_TIMEOUT => 2] + ($ca && !POSTGRESQL ? [PDO::MYSQL_ATTR_SSL_CA => $ca] : []),
     );
     if (!POSTGRESQL) {
         /* A read sees every write that was confirmed before, through whichever node (Galera: causality check). */

@@ -41,6 +41,8 @@ CONNECTION_SECONDS = 30
 
 if POSTGRESQL:
     OPTIONS = {"tcp_user_timeout": ANSWER_SECONDS * 1000}
+    if "DATABASE_CA_FILE" in os.environ:
+        OPTIONS.update(sslmode="verify-full", sslrootcert=os.environ["DATABASE_CA_FILE"])
     TOKEN_TYPE, INDEX, CHARSET = "VARCHAR(64)", "UNIQUE (written, token)", ""
     AGAIN = "ON CONFLICT (token) DO UPDATE SET server = EXCLUDED.server, datacenter = EXCLUDED.datacenter"
     HOST = "host(inet_server_addr())"

@@ -46,6 +46,7 @@ class Rows
     host, port, name, user = %w[HOST PORT NAME USER].map { |each| ENV.fetch("DATABASE_#{each}") }
     password = ENV.fetch("DATABASE_PASSWORD") { File.read(ENV.fetch("DATABASE_PASSWORD_FILE")).strip }
     common = { host: host, port: port.to_i, password: password, connect_timeout: 2 }
+    common.update(sslmode: "verify-full", sslrootcert: ENV["DATABASE_CA_FILE"]) if POSTGRESQL && ENV.key?("DATABASE_CA_FILE")
     return PG.connect(**common, dbname: name, user: user, tcp_user_timeout: 4000) if POSTGRESQL
     common.update(sslca: ENV["DATABASE_CA_FILE"], sslverify: true, ssl_mode: :verify_identity) if ENV.key?("DATABASE_CA_FILE")
     # A read sees every write that was confirmed before, through whichever node (Galera: causality check).

@@ -12,6 +12,7 @@ set -eu
 . "$HERE/galera-zones.sh"
 
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
+SLOW_QUERY_SERVICE=/etc/systemd/system/galera-slow-queries.service
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 
 # Applier threads keep the session variables that they started with. They are replaced by doubling their number and
@@ -43,23 +44,26 @@ galera_validate_config() {
 }
 
 galera_pre_install() {
-    tls_refuse_skipped_rollout_step
+    tls_refuse_skipped_rollout_step galera mariadb_is_synced
     galera_require_safe_config_change "$INCOMING/changes"
 }
 
 galera_apply_config() {
-    tls_install_certificates
+    tls_install_certificates galera
     mariadb_apply_config
-    tls_install_certificates # repeated, because the first call cannot reload certificates while MariaDB is still starting
-    tls_remove_if_disabled
+    tls_install_certificates galera # repeated, because the first call cannot reload certificates while MariaDB is still starting
+    tls_remove_if_disabled galera
     mariadb_upgrade_tables
     remove_unused_binary_logs
     apply_innodb_enforcement
     apply_dynamic_settings
     apply_status_service
     apply_boot_service
+    update_running_unit galera-slow-queries.service
     if is_managed_file "$GALERA_CONFIG" && file_changed "$GALERA_NODE_FILE" "$GALERA_CONFIG" "$DATABASE_SECRET"; then create_or_update_app_account; fi
 }
+
+galera_pending_restart() { "$HERE/galera-sizes.sh" pending; }
 
 galera_prepare_databases() { ! is_managed_file "$GALERA_CONFIG" || load_time_zones; }
 
@@ -126,10 +130,11 @@ galera_unapplied_files() {
     elif file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
-    [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date || echo "$GALERA_NODE_FILE"
+    [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date galera || echo "$GALERA_NODE_FILE"
     ! is_managed_file "$GALERA_DYNAMIC_CONFIG" || are_dynamic_settings_applied || echo "$GALERA_DYNAMIC_CONFIG"
     are_time_zones_current || echo /usr/share/zoneinfo
     ! is_managed_file "$STATUS_SOCKET" || is_unit_running_and_enabled galera-status.socket || echo "$STATUS_SOCKET"
+    ! is_managed_file "$SLOW_QUERY_SERVICE" || is_unit_running_and_enabled galera-slow-queries || echo "$SLOW_QUERY_SERVICE"
     ! is_managed_file "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 

@@ -9,7 +9,7 @@ umask 077
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
-. "$HERE/galera-tls.sh"
+. "$HERE/database-tls.sh"
 GALERA_NODE_FILE=/etc/ha-cluster/witness
 # This file preserves garbd's member ID across a crash. A database that has lost both other members waits for that ID.
 GVWSTATE=/var/lib/garb/gvwstate.dat
@@ -32,7 +32,7 @@ is_witness_excluded() {
 install -d -m 0700 -o nobody ${GVWSTATE%/*}
 cd ${GVWSTATE%/*}
 ! is_only_member || rm $GVWSTATE
-[ -z "$(tls_deployed_certs_path)" ] || for part in ca.pem node.pem; do tls_extract_pem $part | install -m 0400 -o nobody /dev/stdin /run/garb/$part; done
+[ -z "$(tls_deployed_certs_path galera)" ] || for part in ca.pem node.pem; do tls_extract_pem galera $part | install -m 0400 -o nobody /dev/stdin /run/garb/$part; done
 until is_any_database_running; do sleep 1; done
 setpriv --reuid nobody --regid nogroup --clear-groups garbd "$@" &
 garbd=$!

@@ -9,8 +9,8 @@ set -eu
 # Touched when a standby cancels a dump. Dumps then read from the writer for a week.
 DUMP_FROM_WRITER_MARKER=$STATE/backup/from-writer
 DUMP_HOST=$NODE
-# Overrides the settings of a database or server that would abort a dump or a restore.
-PG_ADMIN_OPTIONS='-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0 -c default_transaction_read_only=off'
+# Overrides the settings of a database or server that would abort a dump or a restore, or log its statements.
+PG_ADMIN_OPTIONS='-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0 -c default_transaction_read_only=off -c log_min_duration_statement=-1'
 # Makes the text of each row, and therefore its checksum, independent of the settings of the database and server.
 PG_ROW_FORMAT_OPTIONS='-c timezone=UTC -c bytea_output=hex -c client_encoding=UTF8'
 # The first line of a dump that was written with PG_ROW_FORMAT_OPTIONS. Part of the backup format, so it must not change.

@@ -7,6 +7,7 @@ set -eu
 . "$HERE/postgresql-leave.sh"
 . "$HERE/postgresql-parameters.sh"
 . "$HERE/postgresql-extensions.sh"
+. "$HERE/postgresql-tls.sh"
 . "$HERE/elected-push.sh"
 
 PATRONI_UNIT=/etc/systemd/system/patroni.service
@@ -32,6 +33,7 @@ postgresql_validate_config() {
 }
 
 postgresql_pre_install() {
+    tls_refuse_skipped_rollout_step postgresql pg_is_active_member
     if grep -qE " ($PATRONI_CONFIG|$PATRONI_UNIT|$PATRONI_WATCHDOG|$ETCD_UNIT)\$" "$INCOMING/changes" && pg_is_active_member; then
         pg_require_healthy_peers "Cannot restart this database to apply the new files"
     fi
@@ -48,6 +50,7 @@ postgresql_apply_config() {
         pg_roll_back_first_push
         return
     fi
+    tls_install_certificates postgresql
     if file_changed "$PATRONI_CONFIG" $PATRONI_UNIT $PATRONI_WATCHDOG $ETCD_UNIT; then
         # Debian's default cluster, 15/main, listens on the same port.
         systemctl -q disable --now postgresql
@@ -63,7 +66,9 @@ postgresql_apply_config() {
     # The settings that are being rolled back may keep this node from starting.
     if [ -n "$ROLLING_BACK" ] && file_changed "$PG_PARAMETERS_FILE"; then pg_store_parameters; fi
     pg_wait_until_healthy
+    pg_apply_defaults
     rm -f "$PG_BOOTSTRAP_PERMIT"
+    tls_remove_if_disabled postgresql
     pg_remove_former_members
     pg_apply_settings
     # Secrets are pushed before files, while this node still has the old database.settings. Applying those would revert
@@ -73,6 +78,17 @@ postgresql_apply_config() {
         setting "$DATABASE_SECRET" DATABASE_PASSWORD | pg_accept also
     fi
 }
+
+# The node that has just bootstrapped the cluster started before it had a data directory to include the defaults from.
+# It has no clients yet, so it may restart.
+pg_apply_defaults() {
+    "$HERE/postgresql-defaults.sh" apply
+    [ -e "$PG_BOOTSTRAP_PERMIT" ] && [ -n "$(postgresql_pending_restart)" ] || return 0
+    run_patronictl restart --force --timeout 50 "$(pg_fact CLUSTER)" "$(pg_fact NAME)" >/dev/null
+    pg_wait_until_healthy
+}
+
+postgresql_pending_restart() { "$HERE/postgresql-defaults.sh" pending; }
 
 postgresql_prepare_databases() { [ "$BUNDLE" != files ] || ! is_managed_file "$PATRONI_CONFIG" || pg_create_extensions; }
 
@@ -171,11 +187,14 @@ pg_settings_are_applied() {
 postgresql_unapplied_files() {
     is_managed_file "$PATRONI_CONFIG" || return 0
     if ! is_unit_running_and_enabled patroni || ! is_unit_running_and_enabled etcd || ! wait_for 3 pg_is_healthy "$(pg_fact NODE)" || ! pg_settings_are_applied ||
+        ! "$HERE/postgresql-defaults.sh" check || ! tls_is_up_to_date postgresql ||
         [ -n "$(pg_list_former_members)$(pg_account_lacks "$DATABASE_SECRET")$(pg_unapplied_parameters)$(pg_missing_extensions)" ]; then
         echo "$PG_SETTINGS_FILE"
     fi
     elected_unapplied_files
     pg_print_file_if_unapplied patroni "$PATRONI_CONFIG"
+    # Patroni rewrites pg_hba.conf when it starts.
+    [ "$(pg_fact TLS)" != required ] || ! postgresql_tls_accepts_plaintext || echo "$PATRONI_CONFIG"
     pg_print_file_if_unapplied patroni $PATRONI_UNIT
     pg_print_file_if_unapplied etcd $ETCD_UNIT
 }

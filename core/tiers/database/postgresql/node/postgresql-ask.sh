@@ -15,6 +15,11 @@ PG_MAX_LAG_SECONDS=30 # a standby with more replay lag is unhealthy
 # PGOPTIONS for the superuser in a user's database. Without it, the superuser could run operators and functions that
 # the database owner has defined (CVE-2018-1058).
 PG_SAFE_SEARCH_PATH='-c search_path=pg_catalog,pg_temp'
+PG_TLS_FOLDER='/etc/patroni/ha-cluster-tls' # also read by files.ts
+
+# With database.tls, the nodes identify each other by certificate. libpq ignores these files if they don't exist.
+export PGSSLROOTCERT=$PG_TLS_FOLDER/ca.pem PGSSLCERT=$PG_TLS_FOLDER/node.pem PGSSLKEY=$PG_TLS_FOLDER/node.pem
+! grep -qsxE 'TLS=(used|required)' $PG_SETTINGS_FILE || export PGSSLMODE=verify-ca
 
 pg_fact() { setting "$PG_SETTINGS_FILE" "$1"; }
 
@@ -34,11 +39,15 @@ pg_bin_dir() {
 
 # pg_sql ADDRESS [SECONDS]: runs the SQL on standard input as the superuser, and stops at the first error.
 # It times out after SECONDS, so a frozen node cannot block the caller. Timeouts in database.settings do not apply.
+# A slow statement is not logged, because it may contain a password.
 pg_sql() {
-    PGOPTIONS="-c statement_timeout=0 -c lock_timeout=0 ${PGOPTIONS-}" PGCONNECT_TIMEOUT=2 \
+    PGOPTIONS="-c statement_timeout=0 -c lock_timeout=0 -c log_min_duration_statement=-1 ${PGOPTIONS-}" PGCONNECT_TIMEOUT=2 \
         timeout -k 1 "${2:-4}" "$(pg_bin_dir)/psql" --no-psqlrc --no-password --quiet --tuples-only --no-align \
         --field-separator ' ' --set ON_ERROR_STOP=1 --host "$1" --username postgres postgres
 }
+
+# pg_reload: makes PostgreSQL on this node reread its configuration and certificates, if it is running.
+pg_reload() { runuser -u postgres -- "$(pg_bin_dir)/pg_ctl" reload --pgdata $PG_DATA >/dev/null 2>&1 || :; }
 
 # pg_value ADDRESS QUERY: prints the result of QUERY, and discards error messages.
 pg_value() { { printf '%s\n' "$2" | pg_sql "$1"; } 2>/dev/null; }

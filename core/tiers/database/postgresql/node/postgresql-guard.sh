@@ -1,5 +1,6 @@
 #!/bin/sh
-# Runs as root before every start of patroni.service. It links the PostgreSQL binaries that match the data's version.
+# Runs as root before every start of patroni.service. It links the PostgreSQL binaries that match the data's version,
+# and sizes PostgreSQL.
 # It also stops a server without data from bootstrapping an empty cluster, which Patroni does whenever etcd lists none.
 set -eu
 
@@ -7,6 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"
 
+"$HERE/postgresql-defaults.sh" start || :
 ln -sfn "$(pg_bin_dir)" /run/postgresql-programs
 [ -n "$(pg_id)" ] || [ -e "$PG_BOOTSTRAP_PERMIT" ] || [ -n "$(etcd_read_key "$(pg_fact NODE)" initialize)" ] ||
     fail "Cannot start Patroni: this server has no data, and etcd lists no cluster to copy it from. See \"Troubleshooting\" in docs/postgresql.md."

@@ -23,11 +23,16 @@ if [ -e /etc/systemd/system/patroni.service.d/watchdog.conf ]; then
     fi
 fi
 echo "cluster $(pg_id)"
+[ ! -e "$HERE/postgresql-defaults.sh" ] || echo "restart $("$HERE/postgresql-defaults.sh" pending </dev/null)"
 if source=$(pg_source "$node") && [ "$source" != nobody ]; then
     pg_value "$source" "SELECT 'size', 1 + count(DISTINCT client_addr) FROM pg_stat_replication WHERE state = 'streaming'" || :
 fi
 # shellcheck disable=SC2016 # the inner shell expands the variables
 echo "users $(HERE=$HERE timeout 10 sh -euc '. "$HERE/common.sh"; . "$HERE/database-users.sh"; users_lacks postgresql' 2>/dev/null </dev/null)"
+if [ -e "$HERE/postgresql-tls.sh" ]; then
+    . "$HERE/postgresql-tls.sh"
+    echo "tls $(tls_lacks postgresql)"
+fi </dev/null
 # Servers of older releases lack the scripts for database.settings and database.extensions.
 if [ -e "$HERE/postgresql-parameters.sh" ]; then
     . "$HERE/postgresql-parameters.sh"

@@ -46,6 +46,9 @@ test("only the URLs that apply are set", () => {
 test("the URL names the CA from `database.tls: used` on", () => {
   assert.doesNotMatch(loadVariables({}, { tls: "offered" })["DATABASE_URL"]!, /\?/);
   assert.match(loadVariables({}, { tls: "used" })["DATABASE_URL"]!, /ssl_ca=\/etc\/app-database-ca.pem$/);
+  const urls = loadVariables({ runtime: "java" }, { engine: "postgresql", tls: "used" });
+  assert.match(urls["DATABASE_URL"]!, /app\?sslmode=verify-full&sslrootcert=\/etc\/app-database-ca.pem$/);
+  assert.match(urls["JDBC_DATABASE_URL"]!, /&sslmode=verify-full&sslrootcert=\/etc\/app-database-ca.pem$/);
 });
 
 test("`environment` and `secrets` override the URLs and a data store's variables", () => {

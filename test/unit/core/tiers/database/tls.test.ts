@@ -93,6 +93,21 @@ describe("database.tls", () => {
     /two runs/,
   );
 
+  test("PostgreSQL's witness gets no key and doesn't hold up the next step, and a rotation restarts no database", () => {
+    const datacenters = { dc1: {}, dc2: {}, dc3: { witness: true } };
+    const stackAt = (tls: string, rest: RawStack = {}) =>
+      dualStack({ database: { engine: "postgresql", tls }, datacenters, ...rest });
+    assert.deepEqual(findChangeProblems({ before: stackAt("used"), now: stackAt("required") }), []);
+    assert.equal(findChangeProblems({ before: stackAt("offered"), now: stackAt("required") }).length, 1);
+    const plan = createPlan(specOf(stackAt("used")));
+    assert.deepEqual(renderDatabaseTlsFiles(plan, "witness", DERIVED), []);
+    const [standing, planned] = [parseDeployedState(stateOf(plan)), createPlan(specOf(stackAt("used", password)))];
+    const bundles = renderConfigTextByServer(planned, SAMPLES);
+    const summary = summarizeDiff(computeClusterChange(planned, standing), standing, bundles).join();
+    assert.match(summary, /accept password versions/);
+    assert.doesNotMatch(summary, /(database|witness) restarts/);
+  });
+
   test("the preview reports that a password rotation restarts the databases if TLS is enabled", () => {
     for (const [index, step] of DATABASE_TLS_LEVELS.entries()) {
       const [standing, planned] = [
@@ -202,9 +217,14 @@ describe("the databases' certificates", () => {
     const version = fc.constantFrom(1, 2, "1.a" as const);
     fc.assert(
       fc.property(fc.uniqueArray(version, { minLength: 1, maxLength: 2 }), version, (versions, trusted) => {
-        const [text, authority] = [secrets.databaseCertificates(VIP, versions), secrets.databaseCaCertificate(trusted)];
-        assert.equal(isGood(text, authority), versions.includes(trusted));
-        assert.equal(text.includes(authority), versions.includes(trusted));
+        for (const kind of ["ed25519", "ecdsa"] as const) {
+          const [text, authority] = [
+            secrets.databaseCertificates(VIP, versions, kind),
+            secrets.databaseCaCertificate(trusted, kind),
+          ];
+          assert.equal(isGood(text, authority), versions.includes(trusted));
+          assert.equal(text.includes(authority), versions.includes(trusted));
+        }
       }),
       { numRuns: scaledRunCount(20) },
     );
