@@ -524,7 +524,7 @@ export const stackFileSchema = z
     }),
     clusterName: text("the name that the cluster was created with", "acme").optional().register(docs, {
       description:
-        "The name of the resources that cannot be renamed: server groups, the key pair and the database cluster. When you change `customer`, set this key to the original customer name",
+        "The name of the resources that cannot be renamed: server groups and the database cluster. When you change `customer`, set this key to the original customer name",
       default: "`customer`",
       limits: "at most 31 characters; cannot be changed after creation",
     }),

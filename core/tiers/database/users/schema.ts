@@ -54,7 +54,8 @@ const PRIVILEGE_CHANGE_EFFECT: StackKeyEffect = {
 export const DATABASE_ACCESS_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "database.databases": {
     effect: "reload",
-    details: "A database that is removed from `database.databases` keeps its data, but is no longer backed up",
+    details:
+      "A database that is removed from `database.databases` keeps its data and stays in physical backups, but gets no new dumps",
   },
   "database.users.<name>.password": {
     effect: "reload",
