@@ -106,12 +106,12 @@ export function prepareConfigPush(
     args.bootstrapStep &&
     allowServerToBootstrapCluster(args.machine, args.bootstrapStep, { ...opts, dependsOn: ready });
   const release = args.delivery && uploadRelease(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
-  const { volumeId } = args.machine;
+  const { volumeArguments } = args.machine;
   const volume =
-    volumeId &&
+    volumeArguments &&
     declareRemoteCommand(
       `${name}-volume`,
-      { script: pulumi.interpolate`${sudo}${withTimeout("/opt/ha-cluster/storage-volume.sh")} ${volumeId}` },
+      { script: pulumi.interpolate`${sudo}${withTimeout("/opt/ha-cluster/storage-volume.sh")} ${volumeArguments}` },
       args.machine,
       { ...opts, dependsOn: ready },
     );

@@ -37,6 +37,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   storage: { description: "Faults of the shared storage, on five emulated servers", minutes: 67 },
   "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 30 },
   "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 13 },
+  "storage-disks": { description: "The shared storage on the disks of three emulated dedicated hosts", minutes: 15 },
   // Last, because leaving the lab's provider mode restarts the lab.
   provider: { description: "Cloud logins, routed networks, and a stock Debian 13 on emulated servers", minutes: 34 },
 };

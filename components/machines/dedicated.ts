@@ -1,10 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../../core/diff/change";
-import { getInstalledHostKey } from "../../core/diff/dedicatedHosts";
+import { findDiskInService, getInstalledHostKey } from "../../core/diff/dedicatedHosts";
 import type { DedicatedHostsPlan, InternalServer, PlannedLoadBalancer, PlannedServer } from "../../core/plan/plan";
 import type { DerivedSecrets } from "../../core/secrets/derive";
 import type { DedicatedClusterRecord, DedicatedHostRecord } from "../../core/state/parseDedicatedHosts";
 import { DEDICATED_CLUSTER_TYPE, DEDICATED_HOST_TYPE } from "../../core/state/resources";
+import { formatDiskArguments } from "../../core/tiers/storage/storage";
 import type { BeforeServerStopHook, Machine, SshConnection } from "./machine";
 import { OwnedMachines } from "./owned";
 
@@ -50,7 +51,10 @@ export class DedicatedMachines extends OwnedMachines<DedicatedHostsPlan> {
   ): Machine {
     const { fingerprint, isUntouched } = getInstalledHostKey(this.plan, this.change, node.id);
     const external = node.role === "load-balancer" ? [node.external.ipv4, node.external.ipv6 ?? []].flat() : undefined;
+    const { volume } = node;
+    const disk = volume?.disk && { ...volume.disk, path: findDiskInService(this.change, node.id) ?? volume.disk.path };
     const record: DedicatedHostRecord = {
+      ...(disk && { disk: disk.path }),
       fingerprint: fingerprint!,
       hostname: node.hostname,
       zone: node.availabilityZone,
@@ -61,6 +65,7 @@ export class DedicatedMachines extends OwnedMachines<DedicatedHostsPlan> {
       id: record.fingerprint,
       ssh,
       prerequisites: before(ssh),
+      ...(disk && { volumeArguments: pulumi.output(formatDiskArguments(disk, volume.size)) }),
       // With the fingerprint in its input, the step runs again after a reinstallation.
       adoption: { script: "claim-host.sh", stdin: record.fingerprint, releaseScript: "release-host.sh" },
       ...(isUntouched && !this.inPart && { firstHostKey: pulumi.output(fingerprint) }),

@@ -25,8 +25,8 @@ export interface Machine {
   /** The Nova server ID, or the host key that a host came with. When the ID changes, all files are uploaded again. */
   id: pulumi.Input<string>;
   ssh: SshConnection;
-  /** The Cinder ID of the server's attached data volume, if it has one. */
-  volumeId?: pulumi.Output<string>;
+  /** The arguments of storage-volume.sh, if the server has a data volume or disk. */
+  volumeArguments?: pulumi.Output<string>;
   /** The scripts that prepare a host to be managed, and release it again. Absent for a cloud server. */
   adoption?: { script: string; stdin: string; releaseScript: string };
   /** The steps that must complete before a push. A cloud server needs none, because its `id` waits for them. */

@@ -159,7 +159,7 @@ export class OpenStackMachines extends OwnedMachines<CloudPlan> {
     const machine = {
       id: serverId,
       ssh,
-      volumeId: volume && attachDataVolume(node.id, volume, server.instance, parent),
+      volumeArguments: volume && attachDataVolume(node.id, volume, server.instance, parent),
     };
     if (this.run.inPart || pulumi.runtime.isDryRun()) return machine;
     // Detect a recreated server by its Nova ID: `pulumi up --replace` and `--refresh` recreate servers that

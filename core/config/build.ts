@@ -144,8 +144,12 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
         storage: {
           ...file.storage,
           size: file.storage.size!,
+          disk: file.storage.disk === undefined ? undefined : perDatacenter(file.storage.disk),
           datacenters:
-            file.storage.datacenters ?? all.flatMap((each) => (each === witness ? [] : each.name)).slice(0, 2),
+            file.storage.datacenters ??
+            (typeof file.storage.disk === "object"
+              ? sortedKeys(file.storage.disk)
+              : all.flatMap((each) => (each === witness ? [] : each.name)).slice(0, 2)),
           flavor: perDatacenter(file.storage.flavor, sortedKeys(file.datacenters)),
           image: file.storage.image ?? file.image,
           volumeZone: file.storage.volumeZone === undefined ? undefined : perDatacenter(file.storage.volumeZone),

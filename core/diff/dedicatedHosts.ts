@@ -26,6 +26,11 @@ export function getInstalledHostKey(
   };
 }
 
+/** A data node that has been in service keeps its disk too, unless `ha-cluster replace` names it. */
+export function findDiskInService({ kept, protectedServers }: HostChange, id: string): string | undefined {
+  return protectedServers.includes(id) ? kept.find(({ planned }) => planned.id === id)?.current.disk : undefined;
+}
+
 export function configKeyForHostKey(id: string): string {
   return formatKeyPath(["machines", "hostKeys", id]);
 }

@@ -36,6 +36,7 @@ import type {
 import type { PlannedSecretVersions } from "./versions";
 import { basePriority, planVrrp, type SyncGroup } from "./vrrp";
 import { getStoreDefinition } from "../tiers/store/stores";
+import { computeFileSystemUuid } from "../tiers/storage/storage";
 import { planDatabase } from "./database/cluster";
 import { allDatacenters } from "../config/slots";
 import type { OwnConfigPlan } from "./ownConfig/planOwnConfig";
@@ -321,17 +322,22 @@ function planCloudStoreServers(spec: Spec): StoreServer[] {
 function planStorage(spec: Spec, apps: readonly AppServer[]): StoragePlan | undefined {
   const { storage } = spec;
   if (!storage) return undefined;
+  const fileSystemUuid = computeFileSystemUuid(spec.clusterName, spec.internal.builtAs);
   const bootstrapDatacenter = spec.datacenters.find(({ name }) => storage.datacenters.includes(name));
   const servers = allDatacenters(spec).map((datacenter): PlannedStorageServer => {
     const { name, slot, availabilityZone } = datacenter;
     const zone = storage.volumeZone?.[name] ?? availabilityZone;
+    const path = storage.disk?.[name];
+    const disk = path === undefined ? {} : { disk: { path, fileSystemUuid } };
     return {
       ...planCloudServer(spec, "storage", `storage-${name}`, datacenter, { slot, row: 0 }, storage),
       role: "storage",
       internalInterface: spec.interfaces.server,
       nodeId: slot,
       isBootstrapNode: datacenter === bootstrapDatacenter,
-      ...(storage.datacenters.includes(name) && { volume: { size: storage.size, zone, type: storage.volumeType } }),
+      ...(storage.datacenters.includes(name) && {
+        volume: { size: storage.size, zone, type: storage.volumeType, ...disk },
+      }),
     };
   });
   const exports = spec.appServers

@@ -1,3 +1,4 @@
+import type { DataDisk } from "../tiers/storage/storage";
 import type { BootVolume } from "../base/bootVolume";
 import type { ExistingBalancer, ExistingHost, OsRelease } from "../config/hosts";
 import type { RequestCapacity } from "../tiers/app/capacity";
@@ -58,8 +59,8 @@ export interface Server {
   internalInterface: string;
   /** The server's own /64 in the external prefix. Load balancers use theirs; for other servers it is only reserved. */
   ipv6Subnet?: string;
-  /** The server's Cinder data volume, with its size in GiB. Only the data nodes of the shared storage have one. */
-  volume?: { size: number; zone: string; type?: string };
+  /** The server's data volume or disk, with its size in GiB. Only the data nodes of the shared storage have one. */
+  volume?: { size: number; zone: string; type?: string; disk?: DataDisk };
 }
 
 export interface LoadBalancer extends Server {

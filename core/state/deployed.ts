@@ -107,6 +107,8 @@ export interface DeployedServer {
   imageId: string;
   /** The Cinder volume that the server boots from. Absent if the server boots from its flavor's disk. */
   bootVolume?: BootVolume;
+  /** The path of the disk that a dedicated host has for the shared storage. */
+  disk?: string;
   /**
    * The fixed IP addresses of each Neutron port, in Neutron's order. For a deleted port, the addresses come from the
    * server's last configuration.

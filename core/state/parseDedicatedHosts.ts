@@ -11,7 +11,7 @@ export interface DedicatedClusterRecord {
   internalCidr: string;
 }
 
-export interface DedicatedHostRecord extends Pick<DeployedServer, "hostname" | "zone" | "addresses"> {
+export interface DedicatedHostRecord extends Pick<DeployedServer, "hostname" | "zone" | "addresses" | "disk"> {
   /** The fingerprint of the host key with which the host was installed. It identifies that installation. */
   fingerprint: string;
 }

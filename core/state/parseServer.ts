@@ -91,7 +91,7 @@ function parseInstance(
 }
 
 function parseHost(
-  { fingerprint, zone, addresses }: DedicatedHostRecord,
+  { fingerprint, zone, addresses, disk }: DedicatedHostRecord,
   role: Role,
   config: ServerConfig | undefined,
   adoption: StateResource | undefined,
@@ -105,6 +105,7 @@ function parseHost(
         [...new Set([...(config?.listPortAddresses(port) ?? []), ...(addresses[port] ?? [])])],
       ]),
     ),
+    disk,
     release: adoption && (adoption.retainOnDelete ? "skipped" : "due"),
   };
 }

@@ -49,7 +49,8 @@ export function checkReplacementSafety(
   { skipDecommission = false, newVolume = false }: { skipDecommission?: boolean; newVolume?: boolean } = {},
 ): string | undefined {
   const { deployed, observations, findings } = verdict;
-  if (newVolume && !target.volume) return `${target.name} has no data volume. Run the command without --new-volume`;
+  if (newVolume && !target.volume)
+    return `${target.name} has no Cinder data volume. Run the command without --new-volume`;
   const [lock] = observations.drift instanceof Error ? parseStackLocks(observations.drift.message) : [];
   if (lock)
     return `the stack has been locked by ${lock.user} on ${lock.host} since ${lock.since}. Wait for that run to finish. If it is no longer running, run: ha-cluster recover run`;

@@ -9,6 +9,7 @@ export interface StorageNode extends Partial<StorageFacts> {
   name: string;
   isDataNode: boolean;
   isInspected: boolean;
+  isDedicatedHost?: true;
 }
 
 export interface StorageCluster {
@@ -30,9 +31,15 @@ export function summarizeStorageCluster(
       ["DATA_NODES"]?.split(" ") ?? [];
   const nodes = machines
     .filter(({ role }) => role === "storage")
-    .map(({ name }): StorageNode => {
+    .map(({ name, isDedicatedHost }): StorageNode => {
       const facts = inspections.find(({ machine }) => machine.name === name)?.facts.storage;
-      return { name, isDataNode: dataNodes.includes(name), isInspected: facts !== undefined, ...facts };
+      return {
+        name,
+        isDataNode: dataNodes.includes(name),
+        isInspected: facts !== undefined,
+        ...(isDedicatedHost && { isDedicatedHost }),
+        ...facts,
+      };
     });
   return {
     nodes,

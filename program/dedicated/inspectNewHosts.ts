@@ -5,8 +5,9 @@ import type { DedicatedHostsPlan } from "../../core/plan/plan";
 import { EMPTY_HOST_CHECK } from "./emptyHostCheck";
 import type { HostLogin } from "./listHostLogins";
 import { type NewHostCheck } from "./newHostCheck";
+import { STORAGE_HOST_CHECKS } from "./storageHostChecks";
 
-const NEW_HOST_CHECKS: NewHostCheck[] = [EMPTY_HOST_CHECK];
+const NEW_HOST_CHECKS: NewHostCheck[] = [EMPTY_HOST_CHECK, ...STORAGE_HOST_CHECKS];
 
 /** Checks all hosts that ha-cluster has not touched yet, and returns all their problems. Changes nothing. */
 export async function inspectNewHosts(plan: DedicatedHostsPlan, hosts: readonly HostLogin[]): Promise<Problem[]> {

@@ -57,6 +57,7 @@ export function stateOfDedicatedHosts(plan: DedicatedHostsPlan): StateResource[]
           fingerprint,
           hostname: node.hostname,
           zone: node.availabilityZone,
+          disk: node.volume?.disk?.path,
           addresses: {
             internal: [node.internal],
             ...("external" in node && { external: Object.values(node.external) }),

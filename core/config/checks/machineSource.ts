@@ -16,7 +16,6 @@ const CLOUD_ONLY_KEYS: KeyPathSegment[][] = [
   ...[["loadBalancers"], ["database"], ["storage"], ["stores", "*"], ["appServers", "*"]].flatMap((tier) =>
     ["flavor", "image", "bootVolume"].map((key) => [...tier, key]),
   ),
-  ["storage", "size"],
   ["storage", "volumeType"],
   ["storage", "volumeZone"],
 ];

@@ -43,11 +43,33 @@ export function* checkStorage(draft: PartialStackFile, raw: Record<string, unkno
     };
   yield* checkPerDatacenterMap(["storage", "flavor"], storage.flavor, all);
   yield* checkPerDatacenterMap(["storage", "volumeZone"], storage.volumeZone, all, serving);
+  yield* checkDisk(draft, all, serving);
   if (storage.backup === true && !hasKey(draft, "backup"))
     yield {
       path: "storage.backup",
       cause: "enables backups, but no backup destination is configured",
       hint: "add `ha-cluster:backup` (see docs/backups.md), or remove this key",
+    };
+}
+
+function* checkDisk({ storage, machines }: PartialStackFile, all: string[], serving: string[]): Generator<Problem> {
+  const path = "storage.disk";
+  const isDedicated = machines?.source === "dedicated";
+  if (isDedicated !== hasKey(storage, "disk"))
+    yield {
+      path,
+      cause: isDedicated ? "is required on dedicated hosts" : "applies only to dedicated hosts",
+      hint: isDedicated ? "name each data node's empty disk, as `ls -l /dev/disk/by-id` shows it there" : "remove it",
+    };
+  const { disk, datacenters = [] } = storage!;
+  if (typeof disk !== "object") return;
+  yield* checkPerDatacenterMap(["storage", "disk"], disk, all, serving, []);
+  const names = sortedKeys(disk);
+  if (names.length !== 2 || datacenters.some((name) => name !== undefined && !names.includes(name)))
+    yield {
+      path,
+      cause: "must have exactly two entries, for the datacenters of the data nodes",
+      hint: "list both data nodes' disks, and none for the quorum node",
     };
 }
 

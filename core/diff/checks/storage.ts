@@ -1,10 +1,11 @@
 import type { Problem } from "../../config/problems";
 import { formatKeyPath, formatNameList } from "../../config/schema/messages";
-import type { Plan } from "../../plan/plan";
+import type { DedicatedHostsPlan, Plan } from "../../plan/plan";
 import type { StoragePlan } from "../../plan/servers";
 import { SHARED_FOLDERS_FILE, sharedMountSourceOf } from "../../tiers/app/render/sharedFolders";
 import type { Change } from "../change";
-import type { Deployed } from "../../state/deployed";
+import { findDiskInService } from "../dedicatedHosts";
+import type { Deployed, DeployedServer } from "../../state/deployed";
 import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import { datacenterOf } from "./departures";
 
@@ -17,18 +18,53 @@ export function* checkStorageChange(
 ): Generator<Problem> {
   const { storage, nfsExport } = plan;
   const { volumeSizes } = deployed;
+  const hostsWithDisks = deployed.servers.filter(({ disk }) => disk !== undefined);
   yield* checkMountSources(plan, deployed, change);
-  if (!volumeSizes) return;
+  if (!volumeSizes && hostsWithDisks.length === 0) return;
   if (storage) {
     yield* checkExportRemoval(deployed, change);
-    yield* checkVolumes(storage, volumeSizes);
+    yield* checkVolumes(storage, volumeSizes ?? {});
+    if (plan.source === "dedicated") yield* checkDisks(plan, hostsWithDisks, change);
     yield* checkMembership(change, deployed);
-  } else if (!mayDelete.includes("storage"))
+  } else if (!mayDelete.includes("storage")) {
+    const loss = volumeSizes
+      ? "its volumes would be deleted with all shared files"
+      : "its hosts would leave the cluster with all shared files";
+    const [what, fix] =
+      nfsExport === undefined
+        ? ["was removed from the stack file", "put it back in the stack file"]
+        : ["now names an NFS export", "copy the files to the export first (see docs/storage.md)"];
     yield {
       path: "storage",
-      cause: `${nfsExport === undefined ? "was removed from the stack file" : "now names an NFS export"}, so its volumes would be deleted with all shared files`,
-      hint: `${nfsExport === undefined ? "put it back in the stack file" : "copy the files to the export first (see docs/storage.md)"}. To delete the storage, add \`ha-cluster:mayDelete: [storage]\``,
+      cause: `${what}, so ${loss}`,
+      hint: `${fix}. To delete the storage, add \`ha-cluster:mayDelete: [storage]\``,
     };
+  }
+}
+
+/** Refuses to take the data off a dedicated host's disk, unless the host was reinstalled. */
+function* checkDisks(
+  { storage, hostKeys }: DedicatedHostsPlan,
+  hosts: readonly DeployedServer[],
+  change: Change,
+): Generator<Problem> {
+  for (const { id, machine } of hosts) {
+    const planned = storage!.servers.find((node) => node.id === id)?.volume?.disk?.path;
+    const current = findDiskInService(change, id) ?? planned;
+    const isReinstalled = (hostKeys[id] ?? machine) !== machine;
+    if (planned === undefined)
+      yield {
+        path: "storage.datacenters",
+        cause: `no longer includes ${datacenterOf(id)}, where ${id} has a copy of the data`,
+        hint: `keep the data nodes, and the keys of \`storage.disk\`, in ${formatNameList(hosts.map((host) => datacenterOf(host.id)))}`,
+      };
+    else if (planned !== current && !isReinstalled)
+      yield {
+        path: "storage.disk",
+        cause: `is ${planned}, but ${id} has its data on ${current!}`,
+        hint: `set it back. To change the disk, reinstall the host, and run \`ha-cluster replace ${id}\``,
+      };
+  }
 }
 
 /** A group that changed its mount during a rollout would lose sight of its files, and write to two places at once. */

@@ -13,13 +13,18 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 list_managed_paths() { cat "$STATE/owned/$1" 2>/dev/null || :; }
 
-# Prints the role's daemons, the units that ha-cluster installed, and those whose settings it overrides.
-list_units() {
+# call_hook_of_installed_roles HOOK: a database host has the scripts of two roles.
+call_hook_of_installed_roles() {
     local script
     for script in "$HERE"/role-*.sh; do
         ROLE=$(basename "$script" .sh | cut -d - -f 2-)
-        [ -z "$(list_managed_paths files)" ] || call_role_hook daemons | grep -v '[*]' | sed 's/$/.service/'
+        call_role_hook "$1"
     done
+}
+
+# Prints the role's daemons, the units that ha-cluster installed, and those whose settings it overrides.
+list_units() {
+    [ -z "$(list_managed_paths files)" ] || call_hook_of_installed_roles daemons | grep -v '[*]' | sed 's/$/.service/'
     list_managed_paths files | sed -n 's,^/etc/systemd/system/\([^/@]*\.\(service\|socket\|timer\|path\)\)\(\.d/.*\)\?$,\1,p' |
         grep -vE '^(ssh|systemd-.*|networking|nftables|apt-.*|unattended-upgrades|logrotate)\.' || :
 }
@@ -35,6 +40,7 @@ disable_units() {
     : >"$STATE/released"
     sync
     systemctl daemon-reload
+    call_hook_of_installed_roles prepare_last_stop
     # shellcheck disable=SC2086 # one word per unit; fails if one of them is not installed
     systemctl stop $units 2>/dev/null || :
     for unit in $units; do

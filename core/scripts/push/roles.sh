@@ -27,6 +27,7 @@ set -eu
 #   pending_restart         Prints the settings that wait for a restart, which `ha-cluster patch` then carries out.
 #   step_down               Hands over the writer role if this server holds it, and stays in service.
 #   stops_all_daemons       Prints any text if leave_service stops all of the role's daemons.
+#   prepare_last_stop       Runs before the daemons of a dedicated host are stopped for good.
 #   post_push               Runs after every push, package update or release of a host, even a failed one.
 #                           $LEFT_UNHEALTHY is non-empty if the server was left unhealthy.
 #

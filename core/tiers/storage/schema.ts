@@ -15,6 +15,10 @@ import {
 
 const MAX_SIZE_GIB = 16384;
 
+const DISK_PATTERN = /^\/dev\/disk\/by-id\/\w[\w.:@+=-]*$/;
+const DISK_NOUN = "the path of a disk in /dev/disk/by-id";
+const DISK_EXAMPLE = "/dev/disk/by-id/virtio-shared";
+
 const NFS_EXPORT_PATTERN = /^[A-Za-z0-9][A-Za-z0-9.-]*:\/[\w.@+=/-]*$/;
 
 export const storageSchema = z
@@ -26,17 +30,25 @@ export const storageSchema = z
         limits: "a host name or an IPv4 address; NFS version 4; no other key under `storage`",
       }),
     size: wholeNumber("a size in GiB", 1, MAX_SIZE_GIB, 50).optional().register(docs, {
-      description: "The size of each of the two Cinder volumes, in GiB",
+      description:
+        "The size of each of the two Cinder volumes, in GiB. On dedicated hosts, the size that each `disk` must at least have",
       default: "**required** without `nfs`",
       limits: "can only grow",
     }),
+    disk: perDatacenterSchema(patternStringSchema(DISK_PATTERN, DISK_NOUN, DISK_EXAMPLE), DISK_NOUN, DISK_EXAMPLE)
+      .optional()
+      .register(docs, {
+        description: "The [empty disk](storage.md#on-dedicated-hosts) of each data node, optionally per datacenter",
+        default: "**required** on dedicated hosts, without `nfs`",
+        limits: "a path in `/dev/disk/by-id`; only on dedicated hosts",
+      }),
     datacenters: z
       .array(text("the name of a datacenter", "dc1"))
       .register(fieldDescriptions, { what: "a list of two datacenters", example: "[dc1, dc2]" })
       .optional()
       .register(docs, {
         description: "The two datacenters that store the data. The third datacenter gets the quorum node",
-        default: "the two datacenters with the lowest slots, excluding a witness",
+        default: "the keys of `disk`, or else the two datacenters with the lowest slots, excluding a witness",
         limits: "not a witness; cannot be changed after creation",
       }),
     flavor: flavorSchema()
@@ -75,7 +87,11 @@ export const STORAGE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   ),
   "storage.size": defineStackKeyEffect(
     "reload",
-    "The volumes and the file system grow while they are in use. A smaller size is refused",
+    "The volumes and the file system grow while they are in use. A smaller size is refused. On dedicated hosts, enlarge both disks first",
+  ),
+  "storage.disk": defineStackKeyEffect(
+    "refused",
+    "A data node gets another disk only when its host is [reinstalled](storage.md#on-dedicated-hosts)",
   ),
   "storage.datacenters": defineStackKeyEffect(
     "refused",

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import type { BootVolume } from "../../base/bootVolume";
 import type { DebianLimit } from "../debianLimit";
 
@@ -12,7 +13,7 @@ export const STORAGE_MOUNT_POINT = "/srv/storage";
 /** The parent of the exported folders, one for each group of application servers. */
 export const STORAGE_EXPORT_ROOT = `${STORAGE_MOUNT_POINT}/shared`;
 
-/** The DRBD resource. `disk` is a link to the Cinder volume, which node/storage-volume.sh creates. */
+/** The DRBD resource. `disk` is a link to the data node's volume or disk, which node/storage-volume.sh creates. */
 export const DRBD_RESOURCE = { name: "shared", device: "/dev/drbd0", disk: "/dev/ha-cluster-data" };
 
 export const STORAGE_PORTS = { corosync: 5405, drbd: 7789, nfs: 2049 };
@@ -59,5 +60,26 @@ export interface StorageSpec {
   volumeType?: string;
   /** The Cinder availability zone, by datacenter. Defaults to the zone of the datacenter's servers. */
   volumeZone?: Record<string, string>;
+  /** On dedicated hosts, the path of each data node's disk, by datacenter. */
+  disk?: Record<string, string>;
   backup: boolean;
+}
+
+/** The disk of a data node that is a dedicated host. */
+export interface DataDisk {
+  /** A link in /dev/disk/by-id. */
+  path: string;
+  /** The UUID of the shared file system, by which a reinstalled host recognizes the cluster's data. */
+  fileSystemUuid: string;
+}
+
+/** Derives the UUID from two settings that never change. It is stored on the disks, so the formula must not change. */
+export function computeFileSystemUuid(clusterName: string, originalNetwork: string): string {
+  const digest = createHash("sha256").update(`storage ${clusterName} ${originalNetwork}`).digest("hex");
+  return digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
+}
+
+/** The arguments of node/check-disk.sh and node/storage-volume.sh. The schema allows no path that needs quoting. */
+export function formatDiskArguments({ path, fileSystemUuid }: DataDisk, size: number): string {
+  return `${path} ${fileSystemUuid} ${size}`;
 }

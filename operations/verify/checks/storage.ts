@@ -70,7 +70,7 @@ function* checkStorageNode(node: StorageNode): Generator<Finding> {
       "watchdog",
       "provided by the hypervisor",
       "softdog, which cannot reset a server whose kernel hangs",
-      "use a flavor with hw:watchdog_action=reset and an image with the i6300esb driver, which Debian 12's cloud kernel lacks. No watchdog resets a paused VM, so hard-reboot one instead of resuming it",
+      `${node.isDedicatedHost ? "give the host a watchdog device, and install linux-image-amd64 for its driver" : "use a flavor with hw:watchdog_action=reset and an image with the i6300esb driver"}, which Debian 12's cloud kernel lacks. No watchdog resets a paused VM, so hard-reboot one instead of resuming it`,
     );
   if (!capacity) return;
   const disk = [{ mount: STORAGE_MOUNT_POINT, total: capacity.totalBytes, free: capacity.freeBytes }];
@@ -79,8 +79,10 @@ function* checkStorageNode(node: StorageNode): Generator<Finding> {
     yield { ...finding, hint: "delete shared files, or raise storage.size and run pulumi up" };
 }
 
-function getDrbdHint({ name, drbd }: StorageNode): string {
+function getDrbdHint({ name, drbd, isDedicatedHost }: StorageNode): string {
   if (!drbd) return STATUS_HINT;
+  if (drbd.disk === "Diskless" && isDedicatedHost)
+    return `check the disk; if it is lost, reinstall ${name} with an empty one (docs/storage.md)`;
   if (drbd.disk === "Diskless")
     return `check the volume; if it is lost, run ha-cluster replace ${name} --new-volume --skip-decommission`;
   if (drbd.connection.startsWith("Sync")) return `wait for the resync; /proc/drbd on ${name} shows its progress`;

@@ -5,7 +5,6 @@
 #   UUID  that of the cluster's file system. DRBD's own metadata does not say which cluster it belongs to.
 #   SIZE  the smallest acceptable size, in GiB
 set -eu
-PATH=$PATH:/usr/sbin:/sbin
 
 disk=$1 uuid=$2 size=$3
 

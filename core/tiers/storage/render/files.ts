@@ -52,6 +52,7 @@ function findBackupDestination({ storage, database }: Plan, { volume }: StorageS
 
 function renderScriptSettings({ servers, vip, exports }: StoragePlan, node: StorageServer): string {
   const dataNodes = servers.filter(({ volume }) => volume);
+  const uuid = node.volume?.disk?.fileSystemUuid;
   return `NODE=${node.hostname}
 DATA_NODES="${dataNodes.map(({ hostname }) => hostname).join(" ")}"
 QUORUM_NODE=${servers.find(({ volume }) => !volume)!.hostname}
@@ -59,7 +60,7 @@ BOOTSTRAP_NODE=${servers.find(({ isBootstrapNode }) => isBootstrapNode)!.hostnam
 VIP=${vip}
 SIZE=${dataNodes[0]!.volume!.size}
 EXPORTS="${exports.map(({ name }) => name).join(" ")}"
-`;
+${uuid === undefined ? "" : `UUID=${uuid}\n`}`;
 }
 
 export function renderStorageSystemFiles(plan: Plan, node: PlannedStorageServer): ConfigFile[] {

@@ -109,3 +109,50 @@ describe("`up` stops before a resource is declared", () => {
       assert.deepEqual(outcome.resources, []);
     });
 });
+
+describe("shared storage", () => {
+  const [OLD, NEW] = ["/dev/disk/by-id/virtio-old", "/dev/disk/by-id/virtio-new"];
+  const withDisks = (disk: unknown): RawStack => ({ storage: { size: 10, disk } });
+  const state = deployed(withDisks(OLD));
+
+  /** Previews a change, and returns the disk that each data node would link. */
+  async function previewDisks(scenario: Scenario): Promise<Record<string, unknown>> {
+    const disks: Record<string, unknown> = {};
+    const { error } = await runProgram(program, {
+      ...scenario,
+      isPreview: true,
+      onResource: ({ name, inputs }) => {
+        if (name.endsWith("-volume"))
+          disks[name] = /storage-volume\.sh (\S+) [\da-f-]{36} 10\b/.exec(JSON.stringify(inputs))?.[1];
+        return undefined;
+      },
+    });
+    assert.equal(error, undefined);
+    return disks;
+  }
+
+  test("a reinstalled data node gets its new disk only from `ha-cluster replace`", async () => {
+    const reinstalled = { "storage-dc2": fakeFingerprint("reinstalled") };
+    const scenario = { config: config(withDisks({ dc1: OLD, dc2: NEW }), reinstalled), state };
+    assert.deepEqual(await previewDisks(scenario), { "storage-dc1-volume": OLD, "storage-dc2-volume": OLD });
+    const env = { HA_CLUSTER_MAY_REPLACE: `${planDedicatedHosts().customer}-storage-dc2` };
+    assert.deepEqual(await previewDisks({ ...scenario, env }), {
+      "storage-dc1-volume": OLD,
+      "storage-dc2-volume": NEW,
+    });
+  });
+
+  for (const [name, changes, error] of [
+    ["another disk", withDisks(NEW), /has its data on \S+-old/],
+    ["another data node", withDisks({ dc1: OLD, dc3: OLD }), /no longer includes dc2/],
+    ["one disk", withDisks({ dc1: OLD }), /exactly two entries/],
+    ["no disk", { storage: { size: 10 } }, /required on dedicated hosts/],
+    ["a removal without mayDelete", {}, /hosts would leave the cluster/],
+    ["an export without mayDelete", { storage: { nfs: "192.0.2.5:/export" } }, /copy the files/],
+  ] as const)
+    test(`refuses ${name}`, async () => {
+      const changed = { ...config(withDisks(OLD)), storage: undefined, ...changes };
+      const defined = JSON.parse(JSON.stringify(changed)) as RawStack;
+      assert.match((await runProgram(program, { config: defined, state, isPreview: true })).error ?? "", error);
+    });
+});
