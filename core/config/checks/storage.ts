@@ -20,7 +20,10 @@ export function* checkStorage(draft: PartialStackFile, raw: Record<string, unkno
   }
   const { storage, datacenters } = draft;
   if (!storage || !datacenters) return;
-  if (hasKey(storage, "nfs")) return yield* checkKeysBesideExport(Object.keys(raw["storage"] as object));
+  if (hasKey(storage, "nfs")) {
+    yield* checkKeysBesideExport(Object.keys(raw["storage"] as object));
+    return;
+  }
   if (!hasKey(storage, "size"))
     yield {
       path: "storage.size",

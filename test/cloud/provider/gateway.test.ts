@@ -39,9 +39,10 @@ describe("a routed cluster with internal.gateway", () => {
     assert.match(await lab.sshOrThrow(APP, "ip route show default"), new RegExp(`via ${GATEWAY} `));
     await lab.sshOrThrow(APP, `curl -fsS -m 10 --noproxy '*' ${urls[0]!}`);
     for (const balancer of BALANCERS) {
-      const { ports } = (await session.read("network", `v2.0/ports?name=${balancer}-internal`)) as {
-        ports: { allowed_address_pairs: { ip_address: string }[] }[];
-      };
+      const { ports } = await session.read<{ ports: { allowed_address_pairs: { ip_address: string }[] }[] }>(
+        "network",
+        `v2.0/ports?name=${balancer}-internal`,
+      );
       assert.deepEqual(
         ports.flatMap((port) => port.allowed_address_pairs.map((pair) => pair.ip_address)),
         [VIP],
@@ -49,7 +50,10 @@ describe("a routed cluster with internal.gateway", () => {
     }
   });
 
-  test("`verify` finds no drift, including none in the preview", () => project.runCli("verify").then(() => undefined));
+  test("`verify` finds no drift", async () => {
+    const { code, stdout, stderr } = await project.tryCli("verify");
+    assert.equal(code, 0, stdout + stderr);
+  });
 
   test("an outgoing connection survives a failover, and new ones have the same source address", async (context) => {
     const sockets: Socket[] = [];
