@@ -28,6 +28,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   restart: "Restart the application and its workers, one drained server at a time",
   patch: "Update packages and reboot, one server at a time",
   replace: "Recreate a broken server",
+  "upgrade-database": "Move the data to the newer database version of Debian 13",
   backup: "Take, list or test backups",
   restore: "Restore a database or store from a backup",
   import: "Load an SQL dump into the database",

@@ -6,7 +6,7 @@ import { RUN_ENV_VARIABLES } from "../core/base/switches";
 import { printAndReturnExitCode } from "./runCommand";
 
 /** The commands that end an outage. Only a running operation can hold them up. */
-const URGENT_COMMANDS = ["recover", "replace", "restore"];
+const URGENT_COMMANDS = ["recover", "replace", "restore", "upgrade-database"];
 
 /** The subcommand, followed by the details that `ha-cluster history` shows. */
 export type OperationWords = [command: string, ...details: (string | false | undefined)[]];

@@ -32,7 +32,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   recovery: { description: "Lost connections, state, ports and databases", minutes: 37 },
   upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 38 },
   "bare-image": { description: "Building clusters from an image without their packages", minutes: 25 },
-  "debian-13": { description: "Moving a cluster to Debian 13, and its /tmp in memory", minutes: 24 },
+  "debian-13": { description: "Moving a cluster to Debian 13, and its /tmp in memory", minutes: 55 },
   examples: { description: "The demo, the installed package and the example applications", minutes: 33 },
   storage: { description: "Faults of the shared storage, on five emulated servers", minutes: 67 },
   "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 30 },

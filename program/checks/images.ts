@@ -2,12 +2,13 @@ import * as openstack from "@pulumi/openstack";
 import { type Change, serversToRepair } from "../../core/diff/change";
 import { configKeyForImage } from "../../core/diff/checks/machines";
 import type { Deployed, DeployedServer } from "../../core/state/deployed";
-import type { Problem } from "../../core/config/problems";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
 import type { PlannedAndDeployedServer } from "../../core/diff/matched";
 import { getDatabaseEngine } from "../../core/tiers/database/engines";
+import { getStoreDefinition } from "../../core/tiers/store/stores";
 import { lookupOptions } from "../cloud/lookupOptions";
 
 /** Returns the Glance id of the newest image with that name, or the reason why none was found. */
@@ -21,7 +22,7 @@ export async function findImageId(name: string): Promise<{ id?: string; why?: st
 
 /**
  * Checks the OS release of the images for new servers. A database, store or storage server cannot exchange data
- * with peers of a different release, except in a supported upgrade ({@link findDatabaseUpgrade}). Pinned package
+ * with peers of a different release, except in a supported upgrade ({@link findDataUpgrade}). Pinned package
  * versions do not exist in a different release either. Images without release properties pass: at worst the new server
  * fails to join or to be configured, while the others keep serving.
  */
@@ -46,18 +47,20 @@ export async function checkImageOsReleases(plan: Plan, { configs }: Deployed, ch
   return problems.flatMap((each) => each ?? []);
 }
 
-/** Warns that upgrading the databases to the next Debian release cannot be rolled back. */
+/** Warns that upgrading the databases or a store to the next Debian release cannot be rolled back. */
 export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promise<Problem[]> {
-  const node = change.replaced.find(({ planned }) => planned.role === "database")?.planned;
-  const upgrade = node && (await findDatabaseUpgrade(node, plan, change));
-  if (!upgrade || upgrade.older.length === 0) return [];
-  return [
-    {
-      path: configKeyForImage(node),
-      cause: `${node.image!} has a newer ${upgrade.title}. Once two databases are upgraded, the only way to roll back is to restore a backup`,
-      hint: `take a backup first (${upgrade.guide})`,
-    },
-  ];
+  const warnings = change.replaced.map(async ({ planned: node }): Promise<Problem[]> => {
+    const upgrade = await findDataUpgrade(node, plan, change);
+    if (!upgrade || upgrade.older.length === 0) return [];
+    return [
+      {
+        path: configKeyForImage(node),
+        cause: `${node.image!} has a newer ${upgrade.title}. ${upgrade.warning}`,
+        hint: `take a backup first (${upgrade.guide})`,
+      },
+    ];
+  });
+  return firstProblemPerPath((await Promise.all(warnings)).flat());
 }
 
 function listDeployedPeers(node: PlannedServer, { kept }: Change): DeployedServer[] {
@@ -70,12 +73,13 @@ function listDeployedPeers(node: PlannedServer, { kept }: Change): DeployedServe
 }
 
 /**
- * Detects a database upgrade: the node's image has the Debian release that the database engine can be upgraded to.
+ * Detects an upgrade: the node's image has the Debian release that its database engine or store can be upgraded to.
  * Returns the peers that still run the previous release, and whether any peer is already upgraded.
  */
-async function findDatabaseUpgrade(node: PlannedServer, { database }: Plan, change: Change) {
-  if (node.role !== "database" || !database) return undefined;
-  const { supportedDebianUpgrade: upgrade, title } = getDatabaseEngine(database);
+async function findDataUpgrade(node: PlannedServer, { database }: Plan, change: Change) {
+  if (node.role !== "database" && node.role !== "store") return undefined;
+  const { supportedDebianUpgrade: upgrade, title } =
+    node.role === "store" ? getStoreDefinition(node.store) : getDatabaseEngine(database!);
   const peers = listDeployedPeers(node, change);
   if (!upgrade || peers.length === 0) return undefined;
   try {
@@ -83,22 +87,31 @@ async function findDatabaseUpgrade(node: PlannedServer, { database }: Plan, chan
     if (os_distro !== "debian" || !listDebianPointReleases(upgrade.to).includes(os_version)) return undefined;
     const [from, to] = await Promise.all([listDebianImageIds(upgrade.from), listDebianImageIds(upgrade.to)]);
     const older = peers.filter((peer) => from.includes(peer.imageId));
-    return { title, guide: upgrade.guide, older, begun: peers.some((peer) => to.includes(peer.imageId)) };
+    return { ...upgrade, title, older, begun: peers.some((peer) => to.includes(peer.imageId)) };
   } catch {
     return undefined;
   }
 }
 
 async function checkJoiningServerImage(node: PlannedServer, plan: Plan, change: Change): Promise<Problem[]> {
-  const upgrade = await findDatabaseUpgrade(node, plan, change);
+  const upgrade = await findDataUpgrade(node, plan, change);
+  const isReplaced = ({ id }: DeployedServer): boolean => change.replaced.some(({ planned }) => planned.id === id);
+  if (upgrade?.needsCopy && !upgrade.begun && upgrade.older.some(isReplaced))
+    return [
+      {
+        path: "mayReplace",
+        cause: `lists several database servers, but the newer ${upgrade.title} of ${node.image!} cannot replicate from the deployed one`,
+        hint: `list only one of them, and run \`ha-cluster upgrade-database\` before you recreate the others (${upgrade.guide})`,
+      },
+    ];
   const checkPeer = async (peer: DeployedServer): Promise<Problem | undefined> => {
     if (!upgrade?.older.includes(peer)) return checkSameOsRelease(node, peer);
-    // Replacing a lost server must not start a database version upgrade by accident.
+    // Replacing a lost server must not start an upgrade by accident.
     if (upgrade.begun || change.mayReplace.includes(node.id)) return undefined;
     return {
       path: configKeyForImage(node),
-      cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first database server to be upgraded`,
-      hint: `use an image of the same release as the other databases, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
+      cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first of these servers to be upgraded`,
+      hint: `use an image of the same release as the others, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
     };
   };
   return (await Promise.all(listDeployedPeers(node, change).map(checkPeer))).flatMap((each) => each ?? []);

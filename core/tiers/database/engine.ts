@@ -4,6 +4,7 @@ import type { ConfigFile } from "../../base/file";
 import type { ChangedDefault } from "../changedDefault";
 import type { Daemon } from "../daemon";
 import type { DebianLimit } from "../debianLimit";
+import type { DebianUpgrade } from "../debianUpgrade";
 import type { FailoverGuarantee } from "../failover";
 import type { DatabaseCluster, DatabaseNode } from "./cluster";
 import type { DumpFormat } from "./dump";
@@ -71,8 +72,7 @@ export interface DatabaseEngine {
   packages: string[];
   /** Regular expressions for the packages that only `ha-cluster patch` updates, and unattended-upgrades skips. */
   heldPackages: string[];
-  /** The supported upgrade between Debian releases: a node on `to` can join nodes on `from`. Absent if there is none. */
-  supportedDebianUpgrade?: { from: string; to: string; guide: string };
+  supportedDebianUpgrade?: DebianUpgrade;
   /** Returns the key under `database` whose value works only on older Debian releases, if there is one. */
   findDebianLimit?: (
     settings: DatabaseCluster["settings"],

@@ -40,7 +40,7 @@ export const databaseSchema = z
       description: "The image of the database servers",
       default: "`image`",
       limits:
-        "the same Debian release as the deployed servers; Galera can also [move from 12 to 13](change-a-cluster.md#debian-13-under-galera)",
+        "the same Debian release as the deployed servers, except to [move from 12 to 13](change-a-cluster.md#move-from-debian-12-to-13)",
     }),
     ...(Object.fromEntries(ENGINE_SPECIFIC_SETTINGS.map(([key, { schema }]) => [key, schema.optional()])) as object),
   })

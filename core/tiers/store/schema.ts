@@ -5,7 +5,7 @@ import { docs, fieldDescriptions, flavorSchema, imageSchema } from "../../base/f
 import type { Store } from "./store";
 import { STORES } from "./stores";
 
-const buildStoreSchema = ({ title, settingSchemas: keys, flavorNote }: Store) =>
+const buildStoreSchema = ({ title, settingSchemas: keys, flavorNote, supportedDebianUpgrade }: Store) =>
   z
     .strictObject({
       flavor: flavorSchema()
@@ -19,7 +19,7 @@ const buildStoreSchema = ({ title, settingSchemas: keys, flavorNote }: Store) =>
         .register(docs, {
           description: `The image of the ${title} servers`,
           default: "`image`",
-          limits: "the same Debian release as the deployed servers",
+          limits: `the same Debian release as the deployed servers${supportedDebianUpgrade ? ", except to [move from 12 to 13](change-a-cluster.md#move-from-debian-12-to-13)" : ""}`,
         }),
       ...keys,
     })

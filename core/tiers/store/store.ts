@@ -5,6 +5,7 @@ import type { ConfigFile } from "../../base/file";
 import type { ChangedDefault } from "../changedDefault";
 import type { Daemon } from "../daemon";
 import type { DebianLimit } from "../debianLimit";
+import type { DebianUpgrade } from "../debianUpgrade";
 import type { FailoverGuarantee } from "../failover";
 import type { VendorRepository } from "./vendor";
 
@@ -57,6 +58,7 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   userPerPassword?: true;
   /** The vendor's package repository. If set, `settingSchemas` must include `buildAptRepositorySchemaFields`. */
   vendorAptRepository?: VendorRepository;
+  supportedDebianUpgrade?: DebianUpgrade;
   /** Absent if the store runs on every supported Debian release. */
   debianLimit?: DebianLimit;
   /**

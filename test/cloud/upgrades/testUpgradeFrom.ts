@@ -21,7 +21,7 @@ import { readSecretChecksums } from "./readSecretChecksums";
 const EXPECTED_DELETIONS = /^ +- .*openstack:(?:compute:Keypair|networking:SecGroupRule) .*\n|^ +- [56] to delete\n/gm;
 
 /** Creates a backup host, and returns the stack file's `backup` value with secrets encrypted for this stack. */
-async function prepareBackups(stack: Stack): Promise<object> {
+export async function prepareBackups(stack: Stack): Promise<object> {
   const { keys, privateKey } = await createBackupHost();
   return {
     ...keys,

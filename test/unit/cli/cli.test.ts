@@ -54,6 +54,6 @@ for (const [commandLine, message] of INVALID_USAGE) {
     const { code, stderr } = await exec(join(ROOT, "cli", "bin.js"), commandLine.split(" ").filter(Boolean));
     assert.equal(code, 2);
     assert.match(stderr, message);
-    assert.doesNotMatch(stderr, /^\s+at /m);
+    assert.doesNotMatch(stderr, /^ {4}at /m);
   });
 }

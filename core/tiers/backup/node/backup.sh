@@ -18,6 +18,7 @@
 #   stop-archiving           forgets the log chain, and lets the database delete its log
 #   replay TIME BASE PART…   replays the log in a scratch instance, up to the Unix time TIME
 #   physical COMMAND…        the steps of a physical restore, on database servers; see backup-physical.sh
+#   upgrade STEP…            the steps of `ha-cluster upgrade-database`; see upgrade-ENGINE.sh
 #
 # These commands apply to the application's database, or to the one given with --database:
 #   moment CLUSTER DATASET_ID TIME BASE PART…   replays the log, and backs up the result
@@ -35,8 +36,8 @@
 #                Exit code 4: it failed, and put the previous data back
 #   import COMMAND…        the server side of `ha-cluster import`, on database servers; see import.sh
 #
-# With --engine, the commands part, import, shut, disconnect, open, resume and stop-archiving also work in a stack
-# without backups.
+# With --engine, the commands part, import, upgrade, shut, disconnect, open, resume and stop-archiving also work in a
+# stack without backups.
 #
 # A store is treated as one database with the store's name, and so is the shared storage. backup-ENGINE.sh defines the
 # following, mostly by sourcing backup-sql.sh or backup-store.sh:
@@ -214,6 +215,14 @@ else
     select_database "$DEFAULT_DATABASE"
 fi
 
+if [ -e "$STATE/stopped-for-upgrade" ]; then
+    case ${1-} in
+    upgrade) ;;
+    due | watch | send) exit 0 ;;
+    *) fail "This server is stopped for an upgrade of the database." ;;
+    esac
+fi
+
 case "${1-} $#" in
 'part 1') print_node_backup_roles ;;
 'look 1')
@@ -276,6 +285,7 @@ case "${1-} $#" in
     require_declared_database
     "$@"
     ;;
+'upgrade '*) call_backup_hook "$@" ;;
 'physical '*)
     shift
     run_physical_command "$@"

@@ -149,7 +149,12 @@ export const galera: DatabaseEngine = {
   getFailoverGuarantee: () => ({ seconds: 4, keepsAcknowledgedWrites: true }),
   packages: ["mariadb-server", "galera-4"],
   heldPackages: ["^mariadb-", "^galera-"],
-  supportedDebianUpgrade: { from: "12", to: "13", guide: "docs/change-a-cluster.md" },
+  supportedDebianUpgrade: {
+    from: "12",
+    to: "13",
+    guide: "docs/change-a-cluster.md",
+    warning: "Once two databases are upgraded, the only way to roll back is to restore a backup",
+  },
   quorumRecovery: {
     script: "galera-without.sh",
     lost: "off",

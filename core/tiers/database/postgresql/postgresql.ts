@@ -169,6 +169,14 @@ export const postgresql: DatabaseEngine = {
   // it.
   packages: ["libpq5", "patroni", "etcd-server"],
   heldPackages: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
+  supportedDebianUpgrade: {
+    from: "12",
+    to: "13",
+    guide: "docs/postgresql.md",
+    warning:
+      "The first upgraded server stays empty until `ha-cluster upgrade-database` copies the data. Once a second one is recreated, the only way to roll back is to restore a backup",
+    needsCopy: true,
+  },
   replicateTableSql: "ALTER TABLE … SET LOGGED",
   quorumRecovery: {
     script: "postgresql-promote.sh",

@@ -103,6 +103,12 @@ export const redis: Store<typeof REDIS_SETTING_SCHEMAS> = {
     keepsAcknowledgedWrites: false,
     stepDownSeconds: downAfter / 2000,
   }),
+  supportedDebianUpgrade: {
+    from: "12",
+    to: "13",
+    guide: "docs/redis.md",
+    warning: "The older version cannot read its data, so the only way to roll back is to restore a backup",
+  },
   packages: ["redis-server", "redis-tools"],
 };
 

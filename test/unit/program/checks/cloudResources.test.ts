@@ -259,3 +259,19 @@ test("addresses that are in use are reported with their ports, unless the cluste
     cloud.ports = {};
   }
 });
+
+test("PostgreSQL starts an upgrade with one server, and Redis with any number, but neither by accident", async () => {
+  setMockImages(BOOKWORM, TRIXIE);
+  const keys = { database: { engine: "postgresql" }, stores: { redis: {} } };
+  const state = stateOf(createPlan(specOf(dualStack(keys))));
+  const refused = async (mayReplace: string[], deployed = state): Promise<string[]> =>
+    problemPaths(await findCloudProblems({ ...keys, image: "next", mayReplace }, deployed));
+  assert.deepEqual(await refused(["db-dc3", "redis-dc1", "redis-dc2", "redis-dc3"]), []);
+  assert.deepEqual(await refused(["db-dc3", "db-dc2"]), ["mayReplace"]);
+  const begun = state.map((each) =>
+    each.urn.endsWith(":Instance::db-dc3") ? { ...each, outputs: { ...each.outputs, imageId: "id-of-next" } } : each,
+  );
+  assert.deepEqual(await refused(["db-dc2", "db-dc1"], begun), []);
+  const lost = state.filter(({ urn }) => !/::redis-dc2(-config|-scripts)?$/.test(urn));
+  assert.deepEqual(await refused([], lost), ["stores.redis.image"]);
+});

@@ -5,6 +5,7 @@ set -eu
 
 . "$HERE/backup-sql.sh"
 . "$HERE/postgresql-ask.sh"
+. "$HERE/upgrade-postgresql.sh"
 
 # Touched when a standby cancels a dump. Dumps then read from the writer for a week.
 DUMP_FROM_WRITER_MARKER=$STATE/backup/from-writer

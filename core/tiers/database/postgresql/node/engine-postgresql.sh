@@ -5,6 +5,7 @@ set -eu
 . "$HERE/postgresql-ask.sh"
 . "$HERE/postgresql-account.sh"
 . "$HERE/postgresql-leave.sh"
+. "$HERE/postgresql-versions.sh"
 . "$HERE/postgresql-parameters.sh"
 . "$HERE/postgresql-extensions.sh"
 . "$HERE/postgresql-tls.sh"
@@ -19,7 +20,7 @@ PG_JOIN_SECONDS=700  # time limit to join the cluster, from the start of push.sh
 postgresql_packages() {
     local facts="$INCOMING/files$PG_SETTINGS_FILE"
     printf '%s\n' postgresql patroni python3-etcd etcd-server etcd-client
-    [ ! -e "$facts" ] || setting "$facts" EXTENSION_PACKAGES | xargs -r -n 1
+    [ ! -e "$facts" ] || setting "$facts" EXTENSION_PACKAGES | xargs -r -n 1 | pg_adapt_package_names
 }
 
 postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
@@ -60,6 +61,11 @@ postgresql_apply_config() {
         pg_stop
     fi
     pg_check_bootstrap_permission
+    pg_decide_whether_to_join
+    if pg_is_stopped_for_upgrade; then
+        pg_start_etcd_alone
+        return
+    fi
     keep_running_at_boot etcd
     keep_running_at_boot patroni
     systemctl start --no-block etcd patroni
@@ -186,7 +192,10 @@ pg_settings_are_applied() {
 
 postgresql_unapplied_files() {
     is_managed_file "$PATRONI_CONFIG" || return 0
-    if ! is_unit_running_and_enabled patroni || ! is_unit_running_and_enabled etcd || ! wait_for 3 pg_is_healthy "$(pg_fact NODE)" || ! pg_settings_are_applied ||
+    if pg_is_stopped_for_upgrade; then
+        # A node without data may be able to join by now.
+        { [ -n "$(pg_id)" ] && etcd_is_voter "$(pg_fact NODE)"; } || echo "$PG_SETTINGS_FILE"
+    elif ! is_unit_running_and_enabled patroni || ! is_unit_running_and_enabled etcd || ! wait_for 3 pg_is_healthy "$(pg_fact NODE)" || ! pg_settings_are_applied ||
         ! "$HERE/postgresql-defaults.sh" check || ! tls_is_up_to_date postgresql ||
         [ -n "$(pg_list_former_members)$(pg_account_lacks "$DATABASE_SECRET")$(pg_unapplied_parameters)$(pg_missing_extensions)" ]; then
         echo "$PG_SETTINGS_FILE"
@@ -206,7 +215,7 @@ pg_print_file_if_unapplied() {
     [ -z "$started_at" ] || ! file_changed_while_running "$started_at" "$2" || echo "$2"
 }
 
-postgresql_health_problem() { pg_node_problems "$(pg_fact NODE)"; }
+postgresql_health_problem() { pg_node_problems "$(pg_fact NODE)" | if pg_is_stopped_for_upgrade; then sed '/^PostgreSQL /d'; else cat; fi; }
 
 postgresql_leave_service() {
     # Check even if this node is stopped: it may hold the newest data, and its disk may be about to be deleted.
@@ -220,6 +229,7 @@ postgresql_leave_service() {
 # checkpoint: by then, clients may reach this primary again.
 postgresql_step_down() { ! patroni_find_node sync >/dev/null || pg_switch_over 1; }
 
-postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
+# shellcheck disable=SC2046 # no word or one
+postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd $(pg_is_stopped_for_upgrade || echo patroni) || :; }
 
 postgresql_describe_ongoing_sync() { ! pgrep -x pg_basebackup >/dev/null || pg_print_copy_in_progress; }

@@ -8,6 +8,7 @@ set -eu
 PG_SETTINGS_FILE=/etc/ha-cluster/postgresql
 PG_DATA=/var/lib/postgresql/ha-cluster
 PG_BOOTSTRAP_PERMIT=$STATE/postgresql-may-found
+PG_UPGRADE_MARKER=$STATE/stopped-for-upgrade # keeps Patroni stopped; backup.sh reads it too
 PATRONI_CONFIG=/etc/patroni/config.yml
 ETCD_DATA=/var/lib/etcd/ha-cluster
 ETCD_IS_LEARNER='is still a learner' # printed by etcd_part; pg_wait_until_healthy then promotes the member
@@ -112,8 +113,24 @@ etcd_members() {
     printf '%s\n' "$members" | awk -F ', ' '{ gsub(/^http:\/\/|:2380$/, "", $4); print $1, $4, $6 }'
 }
 
-# pg_joined_nodes: prints the addresses of the database nodes, except those that have not joined the cluster yet.
-pg_joined_nodes() { wait_for 10 etcd_members "$(pg_fact NODE)" | awk -v nodes=" $(pg_fact NODES) " 'index(nodes, " " $2 " ") { print $2 }'; }
+pg_is_stopped_for_upgrade() { [ -e "$PG_UPGRADE_MARKER" ]; }
+
+# pg_runs_other_release ADDRESS: whether that node runs another Debian release. It compares etcd's versions, because
+# PostgreSQL is stopped on one of the two.
+pg_runs_other_release() {
+    local version
+    version=$("$HERE/ask.sh" http "$1" 2379 /version 2 2>/dev/null | sed -n 's/.*"etcdserver":"\([0-9]*\.[0-9]*\)\..*/\1/p')
+    [ -n "$version" ] && ! etcd --version | grep -F "etcd Version: $version." >/dev/null
+}
+
+# pg_joined_nodes: prints the addresses of the database nodes, except those that have not joined the cluster yet or are
+# stopped for an upgrade.
+pg_joined_nodes() {
+    local each
+    for each in $(wait_for 10 etcd_members "$(pg_fact NODE)" | awk -v nodes=" $(pg_fact NODES) " 'index(nodes, " " $2 " ") { print $2 }'); do
+        pg_runs_other_release "$each" || echo "$each"
+    done
+}
 
 # pg_id: prints the system identifier of the local data, which is unique per cluster. Prints nothing without data.
 pg_id() {

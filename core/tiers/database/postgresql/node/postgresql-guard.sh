@@ -8,6 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"
 
+! pg_is_stopped_for_upgrade || fail "Cannot start Patroni: this server is stopped for an upgrade. See \"Upgrade to Debian 13\" in docs/postgresql.md."
 "$HERE/postgresql-defaults.sh" start || :
 ln -sfn "$(pg_bin_dir)" /run/postgresql-programs
 [ -n "$(pg_id)" ] || [ -e "$PG_BOOTSTRAP_PERMIT" ] || [ -n "$(etcd_read_key "$(pg_fact NODE)" initialize)" ] ||

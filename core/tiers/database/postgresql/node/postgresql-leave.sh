@@ -5,6 +5,12 @@ set -eu
 # pg_require_healthy_peers ERROR_PREFIX: fails unless all peers are healthy, including a voting witness.
 pg_require_healthy_peers() {
     local peer witness
+    if pg_is_stopped_for_upgrade; then
+        pg_require_primary_and_voters "$1"
+        return
+    fi
+    ! pg_has_mixed_releases || fail "$1 during an upgrade, because the servers of the other Debian release do not have its data.
+Finish the upgrade or roll it back first. See \"Upgrade to Debian 13\" in docs/postgresql.md."
     for peer in $(pg_peers); do
         wait_for 15 pg_is_healthy "$peer" || fail "$1 while a peer is unhealthy: on $peer, $PG_PROBLEMS.
 Repair $peer first (run systemctl status patroni etcd there), then try again."

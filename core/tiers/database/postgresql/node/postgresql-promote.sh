@@ -17,6 +17,8 @@ if [ "${1-}" = look ]; then
     exit
 fi
 [ -n "$(pg_id)" ] || fail "Cannot promote this server: it has no PostgreSQL data. Nothing was changed."
+! pg_is_stopped_for_upgrade || fail "Cannot promote this server: it is stopped for an upgrade, and lacks every write that the new version has accepted. Nothing was changed.
+Run ha-cluster upgrade-database --roll-back. If etcd has no quorum for that, and you accept the loss, delete $PG_UPGRADE_MARKER here and try again."
 running_peers_hint=
 for peer in $(pg_peers); do
     for port in 2379 5432 8008; do

@@ -123,6 +123,7 @@ postgresql_users_is_locked_out() { false; }
 
 # Queries the writer for the locked users, because the change may not have replicated to this node yet.
 postgresql_users_end_sessions() (
+    ! pg_is_stopped_for_upgrade || exit 0
     locked=$(pg_run_user_admin_sql "SELECT quote_literal(coalesce(array_agg(u.oid), '{}')) FROM $PG_ROLE_MEMBERS_SQL WHERE r.rolname = 'ha_cluster_users' AND NOT u.rolcanlogin;")
     echo "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usesysid = ANY ($locked)" | pg_sql "$(pg_fact NODE)" >/dev/null
 )

@@ -9,7 +9,12 @@ HERE=/opt/ha-cluster
 . "$HERE/postgresql-account.sh"
 
 node=$(pg_fact NODE)
-echo "PostgreSQL $(pg_part "$node")"
+if [ -e "$STATE/stopped-for-upgrade" ]; then
+    echo 'PostgreSQL is stopped for an upgrade to Debian 13'
+else
+    echo "PostgreSQL $(pg_part "$node")"
+    echo "cluster $(pg_id)"
+fi
 echo "etcd $(etcd_part "$node")"
 echo "lacking $(pg_settings_lacking | paste -s -d ' ')"
 echo "account $(pg_account_lacks /etc/ha-cluster/secrets/database 2>/dev/null)"
@@ -22,7 +27,6 @@ if [ -e /etc/systemd/system/patroni.service.d/watchdog.conf ]; then
         echo 'watchdog Patroni is the leader but has not opened the device'
     fi
 fi
-echo "cluster $(pg_id)"
 [ ! -e "$HERE/postgresql-defaults.sh" ] || echo "restart $("$HERE/postgresql-defaults.sh" pending </dev/null)"
 if source=$(pg_source "$node") && [ "$source" != nobody ]; then
     pg_value "$source" "SELECT 'size', 1 + count(DISTINCT client_addr) FROM pg_stat_replication WHERE state = 'streaming'" || :
