@@ -21,6 +21,8 @@ export interface CreateProjectOptions {
   stackName: string;
   /** The stack file to copy instead of the template. */
   sourceFile?: string;
+  /** Whether to use the template for dedicated hosts. */
+  isDedicated?: boolean;
   /** The text of a stack file without secrets, to use instead of the template. */
   generatedText?: string;
   /** The stack file, configuration files and secrets of existing load balancers, to use instead of the template. */
@@ -47,6 +49,7 @@ export async function createProject({
   folder,
   stackName,
   sourceFile,
+  isDedicated = false,
   generatedText,
   adopted,
   backendUrl,
@@ -61,7 +64,10 @@ export async function createProject({
   const stackFile = getStackFilePath(stackName, project);
   const { text, removedSecrets } =
     sourceFile === undefined
-      ? { text: generatedText ?? renderTemplate(project), removedSecrets: [] }
+      ? {
+          text: generatedText ?? renderTemplate(isDedicated ? "dedicated.yaml" : "stack.yaml", project),
+          removedSecrets: [],
+        }
       : copyStackFile(sourceFile, hasPassphrase);
   const schemaComment = `# yaml-language-server: $schema=${relative(dirname(stackFile), SCHEMA_PATH)}`;
   const files: Record<string, string> = {
@@ -136,8 +142,8 @@ function renderProjectFile(backendUrl: string | undefined): string {
 }
 
 /** Renders the example stack file, without the values that would override the project's defaults. */
-function renderTemplate(project: ProjectFile): string {
-  const document = parseDocument(readFileSync(templatePath("stack.yaml"), "utf8"));
+function renderTemplate(name: string, project: ProjectFile): string {
+  const document = parseDocument(readFileSync(templatePath(name), "utf8"));
   const config = document.get("config") as YAMLMap;
   for (const { path } of listProjectDefaults(project)) if (config.hasIn(path)) config.deleteIn(path);
   return document.toString({ lineWidth: 0 });

@@ -12,6 +12,7 @@ const requireModule = createRequire(__filename);
 export const SUBCOMMANDS: Record<string, string> = {
   init: "Create a stack for a new cluster, in a new or existing project",
   plan: "Validate a stack file and show what it would change",
+  hosts: "List the dedicated hosts to install, record their keys, or forget dead ones",
   preflight: "Check the hosts or the cloud before the first deployment",
   status: "Show the state of the running cluster on one screen",
   alerts: "List, silence or test alerts",
@@ -27,7 +28,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   release: "List application releases, or switch to another one",
   restart: "Restart the application and its workers, one drained server at a time",
   patch: "Update packages and reboot, one server at a time",
-  replace: "Recreate a broken server",
+  replace: "Recreate a broken server, or set up a reinstalled host again",
   "upgrade-database": "Move the data to the newer database version of Debian 13",
   backup: "Take, list or test backups",
   restore: "Restore a database or store from a backup",

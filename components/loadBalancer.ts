@@ -10,6 +10,7 @@ import { prepareConfigPush } from "./push";
 import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand, withTimeout } from "./remote";
 import type { SshConnection } from "./machines/machine";
 import { formatPushCommand } from "../core/state/commandText";
+import { confirmNetworkChanges } from "./confirmNetworkChanges";
 
 export interface LoadBalancerArgs {
   context: ClusterContext;
@@ -76,7 +77,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
           )
         : undefined;
     if (relaxed && isDue) {
-      this.done = relaxed;
+      this.done = confirmNetworkChanges(relaxed, machine.ssh, prerequisites);
       this.finishTransition = pushConfig;
     } else {
       this.done = pushConfig([]);

@@ -22,6 +22,7 @@ import {
   formatInstallCommand,
   formatPushCommand,
 } from "../core/state/commandText";
+import { confirmNetworkChanges } from "./confirmNetworkChanges";
 
 /** The scripts, configuration files, secrets and application release to install on one server. */
 export interface ServerDeploymentArgs {
@@ -116,8 +117,9 @@ export function prepareConfigPush(
       { ...opts, dependsOn: ready },
     );
   const prerequisites = [secrets, bootstrap, release, volume].filter((each) => each !== undefined);
-  const pushConfig = (others: pulumi.Resource[]): pulumi.Resource =>
-    declareRemoteCommand(
+  const pushConfig = (others: pulumi.Resource[]): pulumi.Resource => {
+    const dependsOn = [...prerequisites, ...others];
+    const push = declareRemoteCommand(
       `${name}-config`,
       {
         script: formatPushStep(name, "config", formatPushCommand(args.role, "files", args.configAuthor), args),
@@ -125,8 +127,10 @@ export function prepareConfigPush(
         attempts: SSH_CONNECT_ATTEMPTS.booting,
       },
       args.machine,
-      { ...opts, dependsOn: [...prerequisites, ...others] },
+      { ...opts, dependsOn },
     );
+    return confirmNetworkChanges(push, args.machine.ssh, dependsOn);
+  };
   return { prerequisites, pushConfig };
 }
 

@@ -8,6 +8,7 @@ import type { SshConnection } from "./machines/machine";
 import { renderTemporaryBundle } from "../core/diff/transitions";
 import { formatPushCommand } from "../core/state/commandText";
 import { declareOneTimeCommand, withTimeout } from "./remote";
+import { confirmNetworkChanges } from "./confirmNetworkChanges";
 
 /**
  * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load
@@ -40,7 +41,7 @@ export function pushTransitionalConfigs(
       opts,
       move.isDue ? [...previous, ...machines.shared] : [],
     );
-    if (move.isDue) previous = [done];
+    if (move.isDue) previous = [confirmNetworkChanges(done, args.ssh, previous)];
   }
   return previous;
 }

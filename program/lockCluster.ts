@@ -72,7 +72,9 @@ export function listCloudServers(
     const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(login);
     return { host, user, hostKey: keys.hostKey(id, hostKeys).publicKey, privateKey: keys.clientKey(sshKey).pkcs8 };
   };
-  const servers = deployed.servers.filter(({ id, pushed }) => pushed && !lostServers.includes(id));
+  const servers = deployed.servers.filter(
+    ({ id, pushed, release }) => pushed && release !== "skipped" && !lostServers.includes(id),
+  );
   const balancers = servers.flatMap(({ id, hostname: name, role, sshAddress, user }) => {
     if (role !== "load-balancer" || sshAddress === undefined) return [];
     const planned = plan.external.routed ? undefined : plan.loadBalancers.find((node) => node.id === id);

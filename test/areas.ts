@@ -12,6 +12,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   serving: { description: "Each application runtime behind HAProxy", minutes: 11 },
   releases: { description: "Builds, rollouts, deploy keys, workers, jobs, `exec` and `logs`", minutes: 28 },
   "existing-hosts": { description: "Adopting and releasing existing hosts, and `ownConfig`", minutes: 18 },
+  dedicated: { description: "A whole cluster on hosts without a cloud, and its tutorial", minutes: 25 },
   galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 35 },
   postgresql: { description: "PostgreSQL's failover, data-loss guards, settings and users", minutes: 30 },
   stores: { description: "Running and maintaining Redis, MongoDB and Elasticsearch", minutes: 42 },

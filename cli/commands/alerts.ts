@@ -13,6 +13,7 @@ import { addStackOptions, jsonOption, type StackSelection } from "../options";
 import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { openDeployedStack } from "../openDeployedStack";
+import { isOwnedMachine } from "../../core/state/inventory";
 
 interface AlertsOptions extends StackSelection {
   for?: string;
@@ -103,8 +104,8 @@ To end it early, run: ha-cluster alerts unsilence ${shortenSilenceId(silence.id)
   return 0;
 }
 
-function describeMissingAlerts(stackName: string, { cloud }: DeployedCluster): string {
-  return cloud.used
+function describeMissingAlerts(stackName: string, { machines }: DeployedCluster): string {
+  return machines.some(isOwnedMachine)
     ? `Stack ${stackName} was deployed without alerts. Set monitoring.alerts (docs/monitor.md), then run: pulumi up --stack ${stackName}`
     : `Stack ${stackName} uses existing hosts, which send no alerts themselves. Monitor them from your own Prometheus (docs/monitor.md).`;
 }

@@ -98,6 +98,10 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
   const deployed = await stack.deployed();
   const { config = raw, provider = { cloud, region } } = (await readProgramArgs(stack, raw, deployed)) ?? {};
   const plan = planDrilledCluster(config, stackName, deployedLayout(deployed));
+  if (faultByName(options.fault).needs === "cloud" && plan.source === "dedicated")
+    throw new UsageError(
+      `the fault ${options.fault} needs a cloud, but stack ${stackName} has dedicated hosts. Use your hypervisor, or choose another fault from: ha-cluster drill --list`,
+    );
   const folder = createPrivateFolder("drill");
   await using fleet = await Fleet.open(stack);
   return await withOperationLock(stack, await readDeployedCluster(stack), ["drill", options.fault], () =>

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { basename, delimiter, join, relative } from "node:path";
+import { Option } from "commander";
 import { parseStackName } from "../../core/config/stackFiles";
 import { PACKAGE_ROOT } from "../../clients/project";
 import { findPassphraseVariable } from "../../clients/pulumi/passphrase";
@@ -17,6 +18,7 @@ interface InitOptions extends CloudChoices {
   from?: string;
   backend?: string;
   newPassphrase?: boolean;
+  dedicated?: boolean;
   fromHosts?: string[];
   sshKey?: string;
   sshConfig?: string;
@@ -33,6 +35,13 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
       )
       .addOption(stackOption("the name of the new stack (default: the name in the --from file name, or dev)"))
       .option("--new-passphrase", "ignore an exported passphrase, and give the stack its own")
+      .addOption(
+        new Option("--dedicated", "write a stack file for your own machines instead of a cloud").conflicts([
+          "from",
+          "fromHosts",
+          "cloud",
+        ]),
+      )
       .option(
         "--from <file>",
         "start from a copy of this stack file. Its other secrets are kept if its passphrase is set; the root secret is always new",
@@ -82,7 +91,7 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
 };
 
 async function runInitSubcommand(options: InitOptions): Promise<number> {
-  const { stack, from, backend, newPassphrase, fromHosts, sshKey, sshConfig, files, ...choices } = options;
+  const { stack, from, backend, newPassphrase, dedicated, fromHosts, sshKey, sshConfig, files, ...choices } = options;
   const stackName = stack ?? parseStackName(basename(from ?? "")) ?? "dev";
   if (!/^\w[\w.-]*$/.test(stackName))
     throw new UsageError(`invalid stack name "${stackName}". Use letters, digits, hyphens, underscores and periods.`);
@@ -100,13 +109,15 @@ async function runInitSubcommand(options: InitOptions): Promise<number> {
     folder: process.cwd(),
     stackName,
     sourceFile: from,
+    isDedicated: dedicated,
     generatedText: generated?.text,
     adopted,
     backendUrl: backend,
     newPassphrase,
   });
   for (const warning of (generated ?? adopted)?.warnings ?? []) console.error(`Warning: ${warning.trim()}`);
-  return printAndReturnExitCode(describeProject(stackName, project, from === undefined && !generated && !adopted), 0);
+  const hasExampleValues = from === undefined && !generated && !adopted;
+  return printAndReturnExitCode(describeProject(stackName, project, hasExampleValues, dedicated), 0);
 }
 
 async function readHosts(stackName: string, options: InitOptions): Promise<OwnConfigStack> {
@@ -131,7 +142,12 @@ function describePassphrase({ passphraseFile, isPassphraseNew }: NewProject): st
     : `The passphrase is in ${passphraseFile}${isPassphraseNew ? "" : ", which already existed"}. Keep a copy: the secrets cannot be decrypted without it.`;
 }
 
-function describeProject(stackName: string, project: NewProject, hasExampleValues: boolean): string {
+function describeProject(
+  stackName: string,
+  project: NewProject,
+  hasExampleValues: boolean,
+  isDedicated = false,
+): string {
   const { createdFiles, stackFile, stateFolder, passphraseFile, removedSecrets } = project;
   const isPulumiOnPath = (process.env.PATH ?? "").split(delimiter).some((folder) => existsSync(join(folder, "pulumi")));
   const toolchainScript = relative(process.cwd(), join(PACKAGE_ROOT, "toolchain", "env.sh"));
@@ -141,9 +157,10 @@ function describeProject(stackName: string, project: NewProject, hasExampleValue
     passphraseFile && process.env.PULUMI_CONFIG_PASSPHRASE !== undefined && "unset PULUMI_CONFIG_PASSPHRASE",
     passphraseFile &&
       `export PULUMI_CONFIG_PASSPHRASE_FILE=${quoteIfNeeded(passphraseFile)}  # for pulumi, in every new shell`,
-    hasExampleValues && `\${EDITOR:-vi} ${stackFile}  # enter your cloud, zones and addresses`,
+    hasExampleValues && `\${EDITOR:-vi} ${stackFile}  # enter your ${isDedicated ? "" : "cloud, zones and "}addresses`,
     ...removedSecrets.map((path) => `pulumi config set --secret --path ${quoteIfNeeded(path)} < FILE`),
-    "npx ha-cluster plan",
+    isDedicated ? "npx ha-cluster hosts list --cloud-init hosts  # then install these hosts" : "npx ha-cluster plan",
+    isDedicated && "npx ha-cluster hosts trust",
     "pulumi up",
     "npx ha-cluster status",
   ];

@@ -1,4 +1,4 @@
-import { formatProblem, formatProblems, addLegacyHintField } from "../../core/config/problems";
+import { formatProblem, formatProblems, addLegacyHintField, type Problem } from "../../core/config/problems";
 import type { Secrets } from "../../core/config/spec";
 import { checkFirstIpv6Ports } from "../../core/diff/checks/hosts";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
@@ -19,6 +19,13 @@ import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } f
 import { printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 import { findProjectFolder } from "../../clients/project";
+import { hasCloud } from "../../core/base/machineSources";
+import { type Stack } from "../../clients/pulumi/stack";
+import { readDedicatedStack } from "../../operations/hosts/readDedicatedStack";
+import { computeClusterChange } from "../../core/diff/change";
+import { checkHostKeysRecorded } from "../../core/diff/dedicatedHosts";
+import { inspectNewHosts } from "../../program/dedicated/inspectNewHosts";
+import { listHostLogins } from "../../program/dedicated/listHostLogins";
 
 interface PreflightOptions extends StackSelection {
   json?: boolean;
@@ -31,7 +38,7 @@ export const subcommand: Subcommand<PreflightOptions> = {
       .description(
         `Check that the first deployment can succeed.
 
-For a stack on existing hosts, inspects the hosts without changing them. For an OpenStack stack, runs the checks of a preview.`,
+For a stack on dedicated or existing hosts, inspects the hosts without changing them. For an OpenStack stack, runs the checks of a preview.`,
       )
       .addOption(jsonOption("the findings on existing hosts").conflicts("diff"))
       .option("--diff", "instead of findings, show how the first deployment changes the files on each existing host"),
@@ -55,11 +62,13 @@ async function runPreflightSubcommand(options: PreflightOptions): Promise<number
     if (options.json || options.diff) {
       const flag = options.json ? "--json" : "--diff";
       return printAndReturnExitCode(
-        `${flag} applies only to existing hosts, and stack ${name} creates its servers in OpenStack. Run: pulumi preview ${flag} --stack ${name}`,
+        `${flag} applies only to existing hosts, and stack ${name} ${hasCloud(plan) ? "creates its servers in OpenStack" : "has dedicated hosts"}. Run: pulumi preview ${flag} --stack ${name}`,
         2,
       );
     }
-    const { text, code } = await runCloudPreflight(stack);
+    const hostProblems = hasCloud(plan) ? [] : await inspectDedicatedHosts(stack);
+    if (hostProblems.length > 0) return printAndReturnExitCode(formatProblems(hostProblems, `stack ${name}`), 1);
+    const { text, code } = await runCloudPreflight(stack, hasCloud(plan) ? "cloud" : "host");
     console.log(text);
     return code;
   }
@@ -81,6 +90,13 @@ async function runPreflightSubcommand(options: PreflightOptions): Promise<number
       : formatFindings(findings, hostCount, packets.length),
   );
   return findings.some(({ level }) => level === "problem") ? 1 : 0;
+}
+
+async function inspectDedicatedHosts(stack: Stack): Promise<Problem[]> {
+  const { plan, deployed, keys } = await readDedicatedStack(stack);
+  const change = computeClusterChange(plan, deployed);
+  const missing = checkHostKeysRecorded(plan, change);
+  return missing.length > 0 ? missing : inspectNewHosts(plan, listHostLogins(plan, change, keys));
 }
 
 /** Prints how the first deployment would change each host's files, in rollout order and without passwords. */

@@ -10,6 +10,7 @@ import { addStackOptions, openSelectedStack, type StackSelection } from "../opti
 import { notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { deployedLayout } from "../../core/diff/deployedLayout";
+import { isOwnedMachine } from "../../core/state/inventory";
 
 interface PrometheusOptions extends StackSelection {
   rules?: boolean;
@@ -52,7 +53,7 @@ async function readScrapeConfigs(options: PrometheusOptions): Promise<object[]> 
     deployedLayout(deployed).customer ??
     stack.options.name;
   const cluster = describeScrapeTargets(customer, outputs as ClusterSummary, deployed);
-  if (cluster.servers.length === 0 && deployed.cloud.used)
+  if (cluster.servers.length === 0 && deployed.machines.some(isOwnedMachine))
     console.error(
       "This covers only HAProxy and the VIPs. To scrape the servers too, set `monitoring.exposeServers: true`.",
     );

@@ -77,7 +77,9 @@ async function recoverDatabaseQuorum(
 ): Promise<number> {
   await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
   const readServerStatus = async (id: string, name: string) =>
-    new Nova(await openCloudSessionForStack(stack, deployed)).findServerStatus(id, name);
+    deployed.cloud.used
+      ? new Nova(await openCloudSessionForStack(stack, deployed)).findServerStatus(id, name)
+      : "UNKNOWN";
   try {
     const message = await recoverDatabase(deployed.machines, {
       fleet,

@@ -9,13 +9,14 @@ import {
   recreateServer,
 } from "../../operations/replace/replace";
 import type { Stack } from "../../clients/pulumi/stack";
-import { type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed";
+import { type DeployedMachine, openSshToDeployedServers, type DeployedCluster } from "../../clients/pulumi/deployed";
 import { runVerification, type VerifyResult } from "../../operations/verify/verify";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
 import { addStackOptions, createHiddenFlagAlias, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 import { withOperationLock } from "../withOperationLock";
+import { confirmReinstalledHost } from "../confirmReinstalledHost";
 
 interface ReplaceOptions extends StackSelection {
   skipDecommission?: boolean;
@@ -29,7 +30,9 @@ export const subcommand: Subcommand<ReplaceOptions> = {
       .description(
         `Delete a broken server and recreate it with the same name and addresses.
 
-Refused if the remaining servers can't keep the service up: the other database nodes must be synced, and another server with the same role must be healthy. If the server is reachable, it is drained first. A storage data node keeps its volume.`,
+Refused if the remaining servers can't keep the service up: the other database nodes must be synced, and another server with the same role must be healthy. If the server is reachable, it is drained first. A storage data node keeps its volume.
+
+You reinstall a dedicated host yourself. Run this command before that to take it out of service, and afterwards to confirm its new host key and set it up.`,
       )
       .argument("<server>", "the host name or ID, such as lb-dc1")
       .option("--skip-decommission", "delete the server without draining it, if it is too broken for that")
@@ -63,12 +66,13 @@ async function replaceIfSafe(
   const { skipDecommission = false, newVolume = false } = options;
   const refusal = checkReplacementSafety(target, before, { skipDecommission, newVolume });
   if (refusal !== undefined) return printAndReturnExitCode(`Nothing was changed: ${refusal}`, 1);
-  try {
-    for (const line of await previewReplacement(stack, target, before.deployed, { newVolume })) console.log(line);
-  } catch (error) {
-    return printAndReturnExitCode(`Nothing was changed: ${errorMessage(error)}`, 1);
-  }
-  if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
+  const obstacle = await (target.isDedicatedHost ? confirmReinstalledHost : confirmRecreation)(
+    stack,
+    target,
+    before.deployed,
+    options,
+  );
+  if (obstacle !== undefined) return printAndReturnExitCode(obstacle, 1);
   const print = (text: string): void => console.log(text);
   try {
     const echo = (text: string) => process.stderr.write(text);
@@ -86,4 +90,19 @@ async function replaceIfSafe(
   const { exitCode, notice } = judgeReplacement(after);
   if (notice !== undefined) console.log(`\n${notice}`);
   return exitCode;
+}
+
+/** Shows what recreating a cloud server changes. Returns why it must not be recreated, or undefined to proceed. */
+async function confirmRecreation(
+  stack: Stack,
+  target: DeployedMachine,
+  deployed: DeployedCluster,
+  { newVolume = false, yes = false }: ReplaceOptions,
+): Promise<string | undefined> {
+  try {
+    for (const line of await previewReplacement(stack, target, deployed, { newVolume })) console.log(line);
+  } catch (error) {
+    return `Nothing was changed: ${errorMessage(error)}`;
+  }
+  return yes || (await confirm()) ? undefined : CANCELLED_MESSAGE;
 }

@@ -118,7 +118,8 @@ export class Stack {
     };
   }
 
-  private stackArguments(): string[] {
+  /** The options that select this stack and its file. */
+  stackArguments(): string[] {
     const { name, configFile } = this.options;
     return ["--stack", name, ...(configFile === undefined ? [] : ["--config-file", configFile])];
   }

@@ -21,6 +21,15 @@ const FIRST_BOOT_KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
 /** A new server may still present the temporary host key from its user data. */
 export type PoolConnection = RecordedSshConnection & { firstBootFingerprint?: string; proxy?: PoolConnection };
 
+export class HostKeyMismatchError extends Error {
+  constructor(
+    host: string,
+    readonly fingerprint: string,
+  ) {
+    super(`${host}: host key mismatch, the server presented ${fingerprint}`);
+  }
+}
+
 /**
  * SSH connections inside this process, for the Pulumi program and the operation lock. Unlike those of an `SshClient`,
  * they put no key on disk, end when the process is killed, and do not keep it alive, so wait for them with
@@ -133,7 +142,7 @@ export class SshPool {
       const fingerprint = sshFingerprint(presented);
       if (fingerprint === connection.firstBootFingerprint) this.clientsAtFirstBoot.add(client);
       if (this.clientsAtFirstBoot.has(client) || presented.equals(Buffer.from(key, "base64"))) return true;
-      client.emit("error", new Error(`${connection.host}: host key mismatch, the server presented ${fingerprint}`));
+      client.emit("error", new HostKeyMismatchError(connection.host, fingerprint));
       return false;
     };
     try {

@@ -10,7 +10,8 @@ import type { BeforeServerStopHook, Machine, SshConnection } from "./machine";
 import { OwnedMachines } from "./owned";
 
 /** Empty hosts that the operator installed. Components record what a cloud's resources would tell the next run. */
-export class DedicatedMachines extends OwnedMachines<DedicatedHostsPlan> {
+export class DedicatedMachines extends OwnedMachines {
+  declare protected readonly plan: DedicatedHostsPlan;
   readonly knownHosts = this.listKnownHosts();
   readonly shared: pulumi.Resource[] = [];
 
@@ -41,6 +42,10 @@ export class DedicatedMachines extends OwnedMachines<DedicatedHostsPlan> {
   ): Machine {
     const ssh = this.connectionTo(node.id, { host: node.internal, ...(jump && { jump }) });
     return this.declareHost(node, ssh, before, parent);
+  }
+
+  override connectionTo(...args: Parameters<OwnedMachines["connectionTo"]>): SshConnection {
+    return { ...super.connectionTo(...args), confirmsNetworkChanges: true };
   }
 
   private declareHost(

@@ -18,6 +18,8 @@ export interface SshConnection {
   privateKey: string;
   /** The jump host, which may be a load balancer. */
   jump?: SshConnection;
+  /** Whether a push that changes the network waits for a new login; see confirmNetworkChanges.ts. */
+  confirmsNetworkChanges?: true;
 }
 
 /** A server that configuration can be pushed to: created in the cloud, or a dedicated or existing host. */

@@ -18,7 +18,8 @@ import type { PlannedAndDeployedServer } from "../../core/diff/matched";
 import { OwnedMachines } from "./owned";
 
 /** Servers created in OpenStack, with the networks, security groups and keys that they need. */
-export class OpenStackMachines extends OwnedMachines<CloudPlan> {
+export class OpenStackMachines extends OwnedMachines {
+  declare protected readonly plan: CloudPlan;
   readonly shared: pulumi.Resource[];
   private readonly networks: Networks;
   private readonly securityGroups: SecurityGroups;

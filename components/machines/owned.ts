@@ -6,13 +6,13 @@ import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../c
 import type { MachineSource, SshConnection } from "./machine";
 
 /** A source of servers that ha-cluster manages entirely. Their SSH keys are derived from the root secret. */
-export abstract class OwnedMachines<P extends Plan = Plan> implements MachineSource {
+export abstract class OwnedMachines implements MachineSource {
   readonly clientKey: pulumi.Output<string>;
   abstract readonly knownHosts: MachineSource["knownHosts"];
   abstract readonly shared: pulumi.Resource[];
 
   constructor(
-    protected readonly plan: P,
+    protected readonly plan: Plan,
     protected readonly secrets: DerivedSecrets,
   ) {
     this.clientKey = pulumi.secret(secrets.clientKey().privateKey);

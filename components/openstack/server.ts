@@ -13,6 +13,7 @@ import { sshFingerprint, type KeyPair } from "../../core/secrets/openssh";
 import { firstBootNetworkCommand } from "./firstBootNetworkCommand";
 import { NEUTRON_TIMEOUTS } from "./timeouts";
 import { formatSshUserAndKeyVersions } from "../../core/state/login";
+import { describeCloudInitLogin } from "../../core/render/describeCloudInitLogin";
 
 interface NovaServerArgs {
   plan: CloudPlan;
@@ -179,15 +180,11 @@ function rootDiskInputs({ image, bootVolume }: Server, imageId: string | undefin
  * Renders the cloud-config for cloud-init (JSON is valid YAML). It holds only the first-boot host key, the network
  * setup that Nova lacks, and the login user. Everything else is installed over SSH, so that it shows in a preview.
  *
- * cloud-init blocks root's key unless `disable_root` is false. Nova key pairs are not used, because only the cloud user
- * who created one can see it.
+ * Nova key pairs are not used, because only the cloud user who created one can see it.
  */
 function renderUserData({ hostKey, user, publicKey }: NovaServerArgs, networkCommand: string[]): string {
-  const login = { name: user, shell: "/bin/bash", lock_passwd: true, sudo: "ALL=(ALL) NOPASSWD:ALL" };
   return `#cloud-config\n${JSON.stringify({
-    ...(user === "root"
-      ? { disable_root: false, ssh_authorized_keys: [publicKey] }
-      : { users: ["default", { ...login, ssh_authorized_keys: [publicKey] }] }),
+    ...describeCloudInitLogin(user, publicKey),
     bootcmd: [["cloud-init-per", "instance", "ha-cluster-network", ...networkCommand]],
     ssh_deletekeys: true,
     ssh_genkeytypes: [hostKey.kind],

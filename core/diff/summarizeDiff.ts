@@ -230,7 +230,8 @@ function serversToRestoreFirst({ unfinished, created }: Change): string[] {
 function describeOutdatedImages({ kept, replaced, postponed }: Change): string[] {
   const outdated = kept.filter(
     ({ planned, current }) =>
-      planned.image !== current.image && ![...replaced, ...postponed].some((each) => each.planned.id === planned.id),
+      (planned.image ?? "") !== current.image &&
+      ![...replaced, ...postponed].some((each) => each.planned.id === planned.id),
   );
   if (outdated.length === 0) return [];
   const ids = outdated.map(({ planned }) => planned.id);

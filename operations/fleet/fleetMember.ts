@@ -5,6 +5,7 @@ import { formatProblems } from "../../core/config/problems";
 import { type ParsedStackFile, readProjectFile, readStackFile } from "../../core/config/readStackFile";
 import { getStackFilePath } from "../../core/config/stackFiles";
 import { isolateStackEnvironment } from "./isolateStackEnvironment";
+import { hasCloud, type MachineSourceName } from "../../core/base/machineSources";
 
 export interface FleetProject {
   folder: string;
@@ -42,7 +43,11 @@ export class FleetMember {
   }
 
   get usesExistingHosts(): boolean {
-    return (this.config.raw.machines as { source?: unknown } | undefined)?.source === "existing";
+    return this.source === "existing";
+  }
+
+  private get source(): MachineSourceName {
+    return (this.config.raw.machines as { source?: MachineSourceName } | undefined)?.source ?? "openstack";
   }
 
   /** Whether a rollout began to change this stack, and has not verified it since. A preview cannot tell. */
@@ -66,7 +71,7 @@ export class FleetMember {
     const { raw, cloud, problems } = this.config;
     if (problems.length > 0) throw new Error(formatProblems(problems, this.stackFile));
     // With `createCluster({ config })`, the stack file doesn't show whether there is a cloud.
-    if (cloud !== undefined || this.usesExistingHosts || raw.datacenters === undefined) return;
+    if (cloud !== undefined || !hasCloud({ source: this.source }) || raw.datacenters === undefined) return;
     throw new Error(
       `Stack ${this.name} names no cloud, and exported OS_* variables may be another customer's. Add its login to clouds.yaml, and run: pulumi config set openstack:cloud NAME --stack ${this.name}`,
     );

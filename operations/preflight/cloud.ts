@@ -6,7 +6,7 @@ import type { Stack } from "../../clients/pulumi/stack";
  * Runs the preflight checks of an OpenStack stack through `pulumi preview`. Returns the report and the command's exit
  * code.
  */
-export async function runCloudPreflight(stack: Stack): Promise<{ text: string; code: number }> {
+export async function runCloudPreflight(stack: Stack, subject = "cloud"): Promise<{ text: string; code: number }> {
   const { code, stdout, stderr } = await stack.preview(["--json"]);
   const { diagnostics = [] } = JSON.parse(stdout.startsWith("{") ? stdout : "{}") as {
     diagnostics?: { severity: string; message: string }[];
@@ -15,7 +15,8 @@ export async function runCloudPreflight(stack: Stack): Promise<{ text: string; c
     .filter(({ severity }) => ["warning", "error"].includes(severity))
     .map(({ message }) => message.trimEnd());
   if (messages.some((each) => each.includes(REFUSAL_WARNING_PREFIX))) return { text: messages.join("\n"), code: 1 };
-  if (code === 0) return { text: [...messages, "The cloud checks passed. You can run `pulumi up`."].join("\n"), code };
+  if (code === 0)
+    return { text: [...messages, `The ${subject} checks passed. You can run \`pulumi up\`.`].join("\n"), code };
   const text = messages.join("\n") || stdout + stderr;
   return { text, code: containsProblemReport(text) ? 1 : 2 };
 }

@@ -19,7 +19,7 @@ import { checkStorageReplacement, summarizeStorageCluster } from "../verify/stor
 import type { ClusterObservations, VerifyResult } from "../verify/verify";
 import { datacenterOf } from "../../core/diff/checks/departures";
 import { isWriterBackend, getStoreNameOfServer } from "../../core/tiers/store/stores";
-import type { RunAuthor } from "../../core/state/inventory";
+import { type RunAuthor, isOwnedMachine } from "../../core/state/inventory";
 
 /** The SSH time limit for decommissioning a server. Slightly exceeds the 300 s limit of the script on the server. */
 const DECOMMISSION_TIMEOUT_SECONDS = 310;
@@ -33,9 +33,9 @@ export function findReplacementTarget(name: string, { machines }: DeployedCluste
   const found = machines.find((each) => each.name === name || each.id === name);
   if (!found)
     throw new Error(`Unknown server ${name}. The servers are: ${machines.map((each) => each.name).join(", ")}`);
-  if (!found.isCloudServer || !found.server)
+  if (!isOwnedMachine(found) || !found.server)
     throw new Error(
-      found.isCloudServer
+      isOwnedMachine(found)
         ? `${found.name} is not in the Pulumi state. Run pulumi up to create it`
         : `${found.name} is an existing host, which ha-cluster cannot recreate. Reinstall it yourself, then put its new host key into the stack file`,
     );
@@ -266,13 +266,16 @@ export async function recreateServer(
   steps: ReplaceServerOptions,
 ): Promise<void> {
   const { log, skipDecommission, newVolume = false, ...exec } = steps;
-  const wasDecommissioned = skipDecommission ? false : await decommissionServer(target, deployed, log);
+  const wasDecommissioned =
+    skipDecommission || target.isDedicatedHost ? false : await decommissionServer(target, deployed, log);
   try {
     await stack.up(buildReplaceArguments(target, newVolume), { ...exec, env: buildReplaceEnvironment(stack, target) });
   } catch (error) {
-    const hint = wasDecommissioned
-      ? `${target.name} was decommissioned. If the old server still exists, run ha-cluster verify --repair to put it back into service. If it was deleted, run pulumi up to create it`
-      : "Run ha-cluster verify to see the current state. If the server was deleted, run pulumi up to create it";
+    const hint = target.isDedicatedHost
+      ? `Fix the cause, then run: ha-cluster replace ${target.id}`
+      : wasDecommissioned
+        ? `${target.name} was decommissioned. If the old server still exists, run ha-cluster verify --repair to put it back into service. If it was deleted, run pulumi up to create it`
+        : "Run ha-cluster verify to see the current state. If the server was deleted, run pulumi up to create it";
     throw new Error(`${error instanceof Error ? error.message : String(error)}\n${hint}`);
   }
 }
@@ -296,7 +299,7 @@ export function judgeReplacement({ deployed, observations, findings }: VerifyRes
  *
  * @throws if the script fails, or refuses because the remaining servers cannot keep the service up
  */
-async function decommissionServer(
+export async function decommissionServer(
   target: DeployedMachine,
   deployed: DeployedCluster,
   log: (text: string) => void,
@@ -318,7 +321,8 @@ async function decommissionServer(
   return false;
 }
 
-function buildReplaceArguments({ server, volume }: DeployedMachine, newVolume: boolean): string[] {
+function buildReplaceArguments({ server, volume, isDedicatedHost }: DeployedMachine, newVolume: boolean): string[] {
+  if (isDedicatedHost) return [];
   return ["--replace", server!.urn, ...(newVolume ? ["--replace", volume!.urn] : [])];
 }
 

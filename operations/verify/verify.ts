@@ -224,7 +224,7 @@ export function evaluateObservations(
   const findings = [
     ...loss,
     ...[...broken.values()].map(({ finding }) => finding),
-    ...unreachable.map(createUnreachableFinding),
+    ...unreachable.map((each) => createUnreachableFinding(each, deployed.cloud.used)),
     ...machines.filter(({ name }) => !fullyBroken.has(name)).flatMap(checkUnfinishedDeploymentSteps),
     ...inspectedServers.flatMap(({ machine, facts }) => checkDeployedFiles(machine, facts)),
     ...configured.flatMap(({ machine, facts }) => [

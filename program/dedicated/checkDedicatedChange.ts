@@ -9,9 +9,10 @@ import { checkSshAgent } from "../checks/sshAgent";
 import type { LoadedStack } from "../loadStack";
 import type { RunOptions } from "../options";
 import { failOnProblems, failUnlessPreview, logWarnings } from "../report";
-import { checkDepartingLoadBalancers } from "../checks/departingLoadBalancers";
+import { checkDepartingHosts, findRunningHosts } from "./inspectDepartingHosts";
 import { inspectNewHosts } from "./inspectNewHosts";
-import { listHostLogins } from "./listHostLogins";
+import { listDeployedHostLogins, listHostLogins } from "./listHostLogins";
+import { type Deployed } from "../../core/state/deployed";
 
 /** Does for dedicated hosts what checkChange.ts does for a cloud. A preview connects to no host. */
 export async function checkDedicatedChange(
@@ -34,7 +35,8 @@ export async function checkDedicatedChange(
     ...(toleratesReinstalled ? [] : reinstalled),
   ]);
   logWarnings([...reinstalled, ...warnUnusedHostKeys(plan)]);
-  if (!options.isReadOnly && !options.isTargetedRun) await inspectHosts(plan, change, DerivedSecrets.of(secrets, plan));
+  if (!options.isReadOnly && !options.isTargetedRun)
+    await inspectHosts(plan, deployed, change, DerivedSecrets.of(secrets, plan));
 
   // Only a cloud keeps a record of the last run outside the state.
   const history = await checkRunHistory(
@@ -47,10 +49,18 @@ export async function checkDedicatedChange(
   return { change, intent, history };
 }
 
-async function inspectHosts(plan: DedicatedHostsPlan, change: Change, keys: DerivedSecrets): Promise<void> {
-  const problems = await Promise.all([
+async function inspectHosts(
+  plan: DedicatedHostsPlan,
+  { servers }: Deployed,
+  change: Change,
+  keys: DerivedSecrets,
+): Promise<void> {
+  const [problems, running] = await Promise.all([
     inspectNewHosts(plan, listHostLogins(plan, change, keys)),
-    checkDepartingLoadBalancers(change),
+    findRunningHosts(
+      listDeployedHostLogins(servers, keys),
+      change.leaving.map(({ id }) => id),
+    ),
   ]);
-  failOnProblems(problems.flat());
+  failOnProblems([...problems, ...checkDepartingHosts(change.leaving, running)]);
 }

@@ -3,16 +3,20 @@ import type { Problem } from "../../core/config/problems";
 import { configKeyForHostKey } from "../../core/diff/dedicatedHosts";
 import type { DedicatedHostsPlan } from "../../core/plan/plan";
 import { EMPTY_HOST_CHECK } from "./emptyHostCheck";
-import type { HostLogin } from "./listHostLogins";
+import type { PlannedHostLogin } from "./listHostLogins";
 import { type NewHostCheck } from "./newHostCheck";
 import { STORAGE_HOST_CHECKS } from "./storageHostChecks";
+import { checkPeerReleases, listHostsWithNewPeers } from "./checkPeerReleases";
 
 const NEW_HOST_CHECKS: NewHostCheck[] = [EMPTY_HOST_CHECK, ...STORAGE_HOST_CHECKS];
 
 /** Checks all hosts that ha-cluster has not touched yet, and returns all their problems. Changes nothing. */
-export async function inspectNewHosts(plan: DedicatedHostsPlan, hosts: readonly HostLogin[]): Promise<Problem[]> {
+export async function inspectNewHosts(
+  plan: DedicatedHostsPlan,
+  hosts: readonly PlannedHostLogin[],
+): Promise<Problem[]> {
   const pool = new SshPool(hosts);
-  const inspect = async ({ node, connection }: HostLogin): Promise<Problem[]> => {
+  const inspect = async ({ node, connection }: PlannedHostLogin): Promise<Problem[]> => {
     const problems: Problem[] = [];
     for (const { buildScript, judge } of NEW_HOST_CHECKS) {
       const script = buildScript(node, plan);
@@ -24,13 +28,20 @@ export async function inspectNewHosts(plan: DedicatedHostsPlan, hosts: readonly 
     .filter(({ isUntouched }) => isUntouched)
     .map((host) => inspect(host).catch((error: unknown) => describeFailedLogin(host, error as Error)));
   try {
-    return (await keepProcessAlive(Promise.all(inspections))).flat();
+    const [problems, { outputs: releases }] = await Promise.all([
+      keepProcessAlive(Promise.all(inspections)),
+      pool.runOnAll("cut -d . -f 1 /etc/debian_version", "", listHostsWithNewPeers(hosts)),
+    ]);
+    return [...problems.flat(), ...checkPeerReleases(hosts, releases)];
   } finally {
     pool.close();
   }
 }
 
-function describeFailedLogin({ name, node, connection: { user, host } }: HostLogin, { message }: Error): Problem {
+function describeFailedLogin(
+  { name, node, connection: { user, host } }: PlannedHostLogin,
+  { message }: Error,
+): Problem {
   return {
     path: configKeyForHostKey(node.id),
     cause: `${name} cannot be checked as ${user}@${host}: ${message}`,

@@ -4,39 +4,56 @@ import { getInstalledHostKey } from "../../core/diff/dedicatedHosts";
 import { type DedicatedHostsPlan, listServers, type PlannedServer } from "../../core/plan/plan";
 import { jumpHostDatacenterOf } from "../../core/plan/servers";
 import type { DerivedSecrets } from "../../core/secrets/derive";
+import type { DeployedServer } from "../../core/state/deployed";
 import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login";
 
 export interface HostLogin {
+  id: string;
   name: string;
   role: string;
-  node: PlannedServer;
   connection: PoolConnection;
+}
+
+export interface PlannedHostLogin extends HostLogin {
+  node: PlannedServer;
   /** Whether ha-cluster has yet to install anything on the host. */
   isUntouched: boolean;
 }
 
 /** Lists the planned hosts, each with the login that it accepts before this run changes anything. */
-export function listHostLogins(plan: DedicatedHostsPlan, change: Change, keys: DerivedSecrets): HostLogin[] {
-  const describe = (node: PlannedServer): HostLogin => {
+export function listHostLogins(plan: DedicatedHostsPlan, change: Change, keys: DerivedSecrets): PlannedHostLogin[] {
+  const describe = (node: PlannedServer): PlannedHostLogin => {
     const { id, hostname: name, role } = node;
-    const { fingerprint, isUntouched } = getInstalledHostKey(plan, change, id);
-    const pair = isUntouched
-      ? undefined
-      : [...change.kept, ...change.unfinished].find(({ planned }) => planned.id === id);
-    const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(
-      pair?.current.user ?? formatSshUserAndKeyVersions(plan),
-    );
+    const { fingerprint = "", isUntouched } = getInstalledHostKey(plan, change, id);
+    const pair = [...change.kept, ...change.unfinished].find(({ planned }) => planned.id === id);
+    const current = isUntouched ? undefined : pair?.current;
     const jump = plan.loadBalancers.find(({ datacenter }) => datacenter === jumpHostDatacenterOf(node))!;
     const connection = {
       ...(node.role === "load-balancer"
-        ? { host: pair?.current.sshAddress ?? node.external.ipv4 }
+        ? { host: current?.sshAddress ?? node.external.ipv4 }
         : { host: node.internal, proxy: describe(jump).connection }),
-      user,
-      hostKey: keys.hostKey(id, hostKeys).publicKey,
-      privateKey: keys.clientKey(sshKey).pkcs8,
+      ...deriveCredentials(id, current?.user ?? formatSshUserAndKeyVersions(plan), keys),
       ...(isUntouched && { firstBootFingerprint: fingerprint }),
     };
-    return { name, role, node, connection, isUntouched };
+    return { id, name, role, node, connection, isUntouched };
   };
   return listServers(plan).map(describe);
+}
+
+/** Lists the hosts that have received files, whether or not they are still in the plan. */
+export function listDeployedHostLogins(servers: readonly DeployedServer[], keys: DerivedSecrets): HostLogin[] {
+  const claimed = servers.filter(({ user }) => user !== undefined);
+  const jump = claimed.find(({ sshAddress }) => sshAddress !== undefined);
+  const connectTo = ({ id, user, sshAddress, addresses }: DeployedServer): PoolConnection => ({
+    ...(sshAddress === undefined
+      ? { host: addresses.internal![0]!, proxy: jump && connectTo(jump) }
+      : { host: sshAddress }),
+    ...deriveCredentials(id, user!, keys),
+  });
+  return claimed.map((each) => ({ id: each.id, name: each.hostname, role: each.role, connection: connectTo(each) }));
+}
+
+function deriveCredentials(id: string, login: string, keys: DerivedSecrets): Omit<PoolConnection, "host"> {
+  const { user, sshKey, hostKeys } = parseSshUserAndKeyVersions(login);
+  return { user, hostKey: keys.hostKey(id, hostKeys).publicKey, privateKey: keys.clientKey(sshKey).pkcs8 };
 }

@@ -27,7 +27,7 @@ export function checkDatacenterRemoval(
   );
   if (removed.length > 0 && added.length > 0) {
     const hintFor = (name: string): string =>
-      kept.some(({ planned }) => planned.role === "witness")
+      kept.some(({ planned }) => planned.role === "witness" && planned.image !== undefined)
         ? "also keep the old name, and move the servers with `availabilityZone` and `mayReplace`"
         : `use two runs: first remove ${formatNameList(removed)} (with \`quorumRisk\` and \`mayDelete\`), then add \`${name}\``;
     return added.map((name) => ({

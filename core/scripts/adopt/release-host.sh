@@ -51,6 +51,7 @@ disable_units() {
 delete_secrets() {
     { list_managed_paths secrets && { cat "$OBSOLETE_SECRETS" 2>/dev/null || :; }; } | xargs -r rm -f
     rm -rf "$STATE/previous" "$STATE/refused" "$STATE/interrupted" "$INCOMING"
+    rm -f /etc/haproxy/certs/* # includes the keys that ACME generated
 }
 
 mkdir -p "$STATE"
@@ -60,3 +61,7 @@ disable_units
 delete_secrets
 log "$(uname -n) was released: its daemons are disabled, its secrets are deleted, and its data is kept"
 rm -rf "$HERE" "$HERE.new" "$HERE.former"
+# The host key is the cluster's too. It goes last, because the Pulumi program cannot log in again afterwards.
+rm -f /etc/ssh/ssh_host_*
+(umask 022 && ssh-keygen -A >/dev/null)
+systemctl try-reload-or-restart ssh

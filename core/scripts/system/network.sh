@@ -20,6 +20,19 @@ apply_network_config() {
         log "kernel settings: loaded"
     fi
     if file_changed $FIREWALL; then apply_firewall; fi
+    if file_changed $ADDRESSES || file_changed $SYSCTL || file_changed $FIREWALL; then require_new_login; fi
+}
+
+# Nobody can restore the network of a dedicated host from outside. So the push fails, and rolls back, unless the Pulumi
+# program can still log in; see confirm-network.sh. The push's own connection proves nothing, because it is established.
+require_new_login() {
+    [ -e "$STATE/dedicated" ] && [ "${BUNDLE-}" = files ] && [ -z "$ROLLING_BACK" ] || return 0
+    mkdir -p "$RUN"
+    uptime_centiseconds >"$RUN/network-changed"
+    wait_for 60 test ! -e "$RUN/network-changed" && return 0
+    rm -f "$RUN/network-changed"
+    fail "With the new addresses and firewall, no new SSH connection reached $(uname -n) within 60 s.
+Check that ssh.allowedFrom includes this machine, and that the hypervisor's address filter allows the planned addresses."
 }
 
 # Adds the new addresses before removing the old ones, so that the server stays reachable.

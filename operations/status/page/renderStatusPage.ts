@@ -124,7 +124,7 @@ function renderHistory(history: StatusPage["history"]): string {
   if (!history || "error" in history) {
     const reason = history
       ? escapeMarkup(history.error)
-      : "This cluster records no metrics. In OpenStack, set <code>monitoring.alerts</code> to get alerts and plots.";
+      : "This cluster records no metrics. Except on existing hosts, you can set <code>monitoring.alerts</code> to get alerts and plots.";
     return renderSection("Last 24 hours", `<p class="panel faint">${reason}</p>`);
   }
   const title = `Last ${describePeriod(history)} <small>UTC, recorded by ${escapeMarkup(history.reportedBy)}</small>`;

@@ -126,7 +126,7 @@ function getServerErrorHint({ id, name, role }: DeployedMachine, wasProvisioned:
   return `${rebootCommand}; if that fails: ${role === "database" ? LOST_DATABASE_HINT : replaceCommand}`;
 }
 
-export function createUnreachableFinding({ name, reason, jump }: UnreachableServer): Finding {
+export function createUnreachableFinding({ name, reason, jump }: UnreachableServer, isCloudServer: boolean): Finding {
   const base = {
     check: "reachability",
     where: name,
@@ -143,6 +143,6 @@ export function createUnreachableFinding({ name, reason, jump }: UnreachableServ
     found: reason,
     hint: reason.includes("Permission denied")
       ? "ha-cluster recover run, which detects which of the stack's SSH keys the server accepts"
-      : "check that the server is running (openstack server list); for a lost server or a host key mismatch, see docs/recover.md",
+      : `check that the server is running${isCloudServer ? " (openstack server list)" : ""}; for a lost server or a host key mismatch, see docs/recover.md`,
   };
 }

@@ -5,6 +5,7 @@ import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts, FilesystemCapacity } from "../gather/facts";
 import type { InspectedServer } from "./vrrp";
 import { findStoreOfServer } from "../../../core/tiers/store/stores";
+import { isOwnedMachine } from "../../../core/state/inventory";
 
 /**
  * The fraction of a disk that must be free for `ha-cluster verify` to pass. Less than twice this fraction is a warning.
@@ -87,11 +88,11 @@ export function checkFailedSystemdUnits(machine: DeployedMachine, facts: Machine
 
 /** Reports pending package updates and reboots. Skips existing hosts, because their owners update them. */
 export function checkPendingPackageUpdates(
-  { name, isCloudServer }: DeployedMachine,
+  machine: DeployedMachine,
   { updates, packagesRequiringReboot }: MachineFacts,
 ): Finding[] {
-  if (!isCloudServer) return [];
-  const base = { check: "updates", where: name, severity: "warning", hint: "ha-cluster patch" } as const;
+  if (!isOwnedMachine(machine)) return [];
+  const base = { check: "updates", where: machine.name, severity: "warning", hint: "ha-cluster patch" } as const;
   const newer = [...updates].map((each) => each.join(" ")).join(", ");
   return [
     ...(newer === ""

@@ -54,11 +54,8 @@ export class Machine {
 
   /** @param enabled daemons to start at boot, as after a default package installation */
   async boot(enabled: string[], image?: string): Promise<void> {
-    const [upper, work] = [join(this.directory, "upper"), join(this.directory, "work")];
-    for (const path of [upper, work, this.root]) mkdirSync(path, { recursive: true });
     const bare = image !== undefined && isAbsolute(image);
-    const layers = `lowerdir=${bare ? image : findImage(image)},upperdir=${upper},workdir=${work},volatile`;
-    runSyncOrThrow("mount", "-t", "overlay", "overlay", "-o", layers, this.root);
+    this.mountDisk(bare ? image : findImage(image));
     if (!bare) this.disableUnusedServices();
     if (enabled.length > 0) runSyncOrThrow("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
     this.write("/etc/cloud/cloud-init.disabled", "");
@@ -71,6 +68,26 @@ export class Machine {
     this.installScripts();
     this.start();
     await this.waitForTarget("multi-user.target");
+  }
+
+  /** Boots an image as a hypervisor would, with nothing added but `files`. Wipes the disk of an earlier installation. */
+  async install(image: string, files: Record<string, string>): Promise<void> {
+    if (existsSync(this.root)) {
+      this.powerOff();
+      runSyncOrThrow("umount", "--lazy", this.root);
+      rmSync(this.directory, { recursive: true });
+    }
+    this.mountDisk(image);
+    for (const [path, text] of Object.entries(files)) this.write(path, text);
+    this.start();
+    await this.waitForTarget("cloud-init.target", 300);
+  }
+
+  private mountDisk(image: string): void {
+    const [upper, work] = [join(this.directory, "upper"), join(this.directory, "work")];
+    for (const path of [upper, work, this.root]) mkdirSync(path, { recursive: true });
+    const layers = `lowerdir=${image},upperdir=${upper},workdir=${work},volatile`;
+    runSyncOrThrow("mount", "-t", "overlay", "overlay", "-o", layers, this.root);
   }
 
   private disableUnusedServices(): void {
@@ -115,7 +132,7 @@ export class Machine {
     this.process.unref();
   }
 
-  private async waitForTarget(target: string): Promise<void> {
+  private async waitForTarget(target: string, seconds = 30): Promise<void> {
     let lastOutput = "";
     const started = async () => {
       this.initPid = findInitPid(this.process!.pid!);
@@ -124,7 +141,7 @@ export class Machine {
       lastOutput = text;
       return text === "active\n";
     };
-    await until(`${target} reached by ${this.name}`, started, Boolean, { seconds: 30 }).catch((error: unknown) => {
+    await until(`${target} reached by ${this.name}`, started, Boolean, { seconds }).catch((error: unknown) => {
       throw new Error(`${String(error)}\n${lastOutput}\n${readFileSync(join(this.directory, "console"), "utf8")}`);
     });
   }

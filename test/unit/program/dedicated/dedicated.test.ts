@@ -14,6 +14,9 @@ import { runProgram, type Scenario } from "../../../support/program";
 import { SAMPLES } from "../../../support/samples";
 import { dualStack, type RawStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
+import { parseDeployedState } from "../../../../core/state/parseState";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { computeClusterChange } from "../../../../core/diff/change";
 
 const COMMON = {
   certificates: {},
@@ -65,6 +68,14 @@ test("a reinstalled host gets its new fingerprint only from `ha-cluster replace`
   assert.equal(replacing.fingerprints["db-dc2"], REINSTALLED["db-dc2"]);
 });
 
+test("an unchanged cluster has nothing to report", () => {
+  const [plan, state] = [planDedicatedHosts(config()), parseDeployedState(deployed())];
+  assert.deepEqual(
+    summarizeDiff(computeClusterChange(plan, state), state, renderConfigTextByServer(plan, SAMPLES)),
+    [],
+  );
+});
+
 describe("`up` stops before a resource is declared", () => {
   const cases: Record<string, [scenario: () => Scenario, error: RegExp]> = {
     "a missing fingerprint": [
@@ -90,6 +101,13 @@ describe("`up` stops before a resource is declared", () => {
     "a changed fingerprint": [
       () => ({ config: config({}, REINSTALLED), state: deployed() }),
       /hostKeys\.db-dc2\n.*was reinstalled/,
+    ],
+    "a removed host that does not answer": [
+      () => ({
+        config: config(),
+        state: deployed({ appServers: { app: { runtime: "python", perDatacenter: { dc1: 2, dc2: 1, dc3: 1 } } } }),
+      }),
+      /hosts forget app-dc1-2/,
     ],
     "a move to the cloud": [() => ({ config: dualStack(COMMON), state: deployed() }), /has 9 dedicated hosts/],
     "a move from the cloud": [

@@ -46,7 +46,7 @@ primary_nodes=$(galera_filter_peers "mode == \"primary\" || $PEER_IS_BOOTSTRAPPI
 for peer in $(galera_filter_peers 'mode == "silent"'); do
     case " $* " in *" $peer "*) continue ;; esac
     fail "Nothing was changed: $peer is unreachable from $(uname -n), but is not confirmed to be powered off.
-If the nodes are only partitioned, power off one side first (openstack server stop). Otherwise two clusters would accept writes."
+If the nodes are only partitioned, power off one side first. Otherwise two clusters would accept writes."
 done
 for peer in $(galera_filter_peers data); do
     case " $* " in *" $peer "*) fail "Nothing was changed: $peer was declared lost, but it is reachable from $(uname -n) and has data." ;; esac
