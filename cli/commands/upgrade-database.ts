@@ -37,6 +37,10 @@ The copy is tried first, while applications run. They are then locked out for on
     if (discard && !rollBack) throw new UsageError("--discard applies only to --roll-back");
     const { stack, deployed } = await openDeployedStack(options);
     const servers = deployed.machines.filter(({ role }) => role === "database");
+    if (servers.some(({ isDedicatedHost }) => isDedicatedHost))
+      throw new Error(
+        "Cannot upgrade the database: its dedicated hosts must all run one Debian release. Build a new cluster, and import the data (docs/import.md).",
+      );
     const found = detectDeployedDatabaseEngine(servers.flatMap(({ files }) => files));
     if (!found) throw new Error("This stack has no database servers.");
     const upgrade = found.engine.supportedDebianUpgrade;
