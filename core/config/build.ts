@@ -120,6 +120,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       port: file.database.port ?? getDatabaseEngine(file.database).ports.clients.port,
       ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
       ...(file.database.idleTimeout !== undefined && { idleTimeout: file.database.idleTimeout }),
+      ...(file.database.diskReserve !== undefined && { diskReserve: file.database.diskReserve }),
       ...(file.database.settings && { serverSettings: file.database.settings }),
       ...buildDatabaseAccess(file),
       settings: pickEngineSettings(file.database),

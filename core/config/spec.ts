@@ -379,6 +379,8 @@ export interface Database {
   readPort?: number;
   /** The seconds after which HAProxy closes an idle connection. */
   idleTimeout?: number;
+  /** The MiB that writes must leave free on each disk. */
+  diskReserve?: number;
   /** The options of the database server, from `database.settings`. */
   serverSettings?: ServerSettings;
   access?: DatabaseAccess;

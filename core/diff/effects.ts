@@ -336,6 +336,11 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
       "The load balancers open the new read-only database port and route the old port to the writer node. The applications then switch one at a time, and the old port is closed",
   },
   "database.idleTimeout": { effect: "handover", details: "The load balancers get a new haproxy.cfg" },
+  "database.diskReserve": {
+    effect: "reload",
+    details:
+      "The database does not restart. Writes stop or resume if the free space is between the old and the new value",
+  },
   "database.settings.<name>": {
     effect: "restart",
     details:

@@ -36,11 +36,7 @@ const ROLES_BY_FOLDER: ServerRolesByScript = {
   "core/tiers/app": "app-server",
   "core/tiers/backup": "database,store,storage",
   "core/tiers/database": "database",
-  "core/tiers/elected": Object.keys(DATABASE_ENGINES)
-    .filter((name) => DATABASE_ENGINES[name]!.writerSelection === "elected")
-    .map((name) => `database/${name}`)
-    .concat("store")
-    .join(),
+  "core/tiers/elected": "database,store",
   "core/tiers/storage": "storage",
   "core/tiers/store": "store",
 };

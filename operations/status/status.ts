@@ -218,8 +218,8 @@ function describeDatabaseState(inspected: InspectedServer | undefined): string {
   const { machine, facts } = inspected;
   if (machine.role === "witness") return facts.storeProblems.join("; ") || "healthy";
   const state = detectDeployedDatabaseEngine(machine.files)?.engine.parseStatus(facts.database);
-  if (!state) return "not responding";
-  return state.problems.map(({ what, found }) => `${what}: ${found}`).join("; ") || "healthy";
+  const problems = state?.problems.map(({ what, found }) => `${what}: ${found}`) ?? ["not responding"];
+  return problems.concat(facts.diskReserveProblem ?? []).join("; ") || "healthy";
 }
 
 /** Lists the newest backup of each database and data store, from the first node that can read the repository. */

@@ -24,6 +24,7 @@ export function planDatabase(spec: Spec, servers: Server[], witness?: Server): D
     settings: spec.database.settings,
     ...(spec.database.serverSettings && { serverSettings: spec.database.serverSettings }),
     ...(spec.database.idleTimeout !== undefined && { idleTimeout: spec.database.idleTimeout }),
+    ...(spec.database.diskReserve !== undefined && { diskReserve: spec.database.diskReserve }),
     database: APP_DATABASE_NAME,
     user: APP_DATABASE_NAME,
     ...(spec.database.access && { access: spec.database.access }),

@@ -57,6 +57,8 @@ print_sections() {
     print_role_sections
     echo @database
     if [ -n "$DATABASE_INSPECT_SCRIPT" ]; then sh -c "$DATABASE_INSPECT_SCRIPT"; fi
+    echo @reserve
+    grep -s . /run/ha-cluster-reserve/problem || :
     echo @backup
     [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble the status command "backup.sh look" failed or timed out'
     echo @end

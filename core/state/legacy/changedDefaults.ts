@@ -4,6 +4,7 @@ import { PROXY_CONFIG_PATHS } from "../../tiers/app/proxy/proxyFiles";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import type { ChangedDefault } from "../../tiers/changedDefault";
 import { DATABASE_ENGINES } from "../../tiers/database/engines";
+import { DISK_RESERVE_CHANGED_DEFAULT } from "../../tiers/database/reserve/reserve";
 import { STORES } from "../../tiers/store/stores";
 import type { Deployed } from "../deployed";
 import { fileInBundle } from "../../render/bundle";
@@ -72,6 +73,7 @@ const CHANGED_DEFAULTS: ChangedDefault[] = [
     message:
       "application servers: concurrent requests to an `asgi` or `command` application are no longer limited; `appServers.<name>.threads` sets a limit",
   },
+  DISK_RESERVE_CHANGED_DEFAULT,
   ...[...Object.values(DATABASE_ENGINES), ...Object.values(STORES), ...Object.values(RUNTIMES)].flatMap(
     (tier) => tier.changedDefaults ?? [],
   ),

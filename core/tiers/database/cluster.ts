@@ -23,6 +23,8 @@ export interface DatabaseCluster {
   serverSettings?: ServerSettings;
   /** The seconds after which HAProxy closes an idle connection. Absent unless the stack file sets it. */
   idleTimeout?: number;
+  /** The MiB that writes must leave free on each disk. Absent unless the stack file sets it. */
+  diskReserve?: number;
   database: string;
   user: string;
   /** The additional databases and users. Absent if the stack file defines none. */

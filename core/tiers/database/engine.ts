@@ -63,9 +63,11 @@ export interface DatabaseEngine {
   needsRestartForFile: (path: string) => boolean;
   /**
    * The database engine's systemd services, without `.service`. Only a configuration push starts them, never a package
-   * update.
+   * update. The first one runs the database.
    */
   services: string[];
+  /** A folder on the file system that holds the data. */
+  dataFolder: string;
   daemons: Daemon[];
   getFailoverGuarantee: (settings: DatabaseCluster["settings"]) => FailoverGuarantee;
   /** The Debian packages that must have the same version on every node. */

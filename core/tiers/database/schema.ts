@@ -30,6 +30,10 @@ export const databaseSchema = z
       description: "Seconds after which HAProxy closes a database connection without traffic, even during a query",
       default: "[longer than the engine's own timeout](database-settings.md#idle-connections)",
     }),
+    diskReserve: wholeNumber("a number of MiB", 0, 1_000_000, 2048).optional().register(docs, {
+      description: "The MiB of disk space below which [writes are refused](full-disk.md). 0 turns the reserve off",
+      default: "5% of the disk, between 768 and 5120",
+    }),
     settings: serverSettingsSchema,
     ...DATABASE_ACCESS_SCHEMA_FIELDS,
     flavor: flavorSchema()

@@ -275,6 +275,13 @@ const CAPACITY_RULES: Record<string, AlertRule> = {
     summary: "<mountpoint> on <server> has {{ $value | humanizePercentage }} of its space or inodes left",
     command: SHOW_DISK_USAGE,
   },
+  DatabaseDiskFull: {
+    expr: byServer('ha_cluster_problem{check="reserve"}'),
+    for: "1m",
+    severity: "critical",
+    summary: `The database on <server> is out of disk space${quoteProblem("reserve", "server")}`,
+    command: "ha-cluster ssh <server> sudo du -xh -d 3 -t 100M /var",
+  },
   DiskFillingUp: {
     // The delay is longer than the range, so a single jump, such as a new release, is not reported.
     expr: `${DISK_FREE} < 0.4 and predict_linear(${DISK_FREE}[20m], 12 * 3600) < 0`,

@@ -5,6 +5,7 @@ import { CHECKER_SERVICE } from "../../../core/render/checker";
 import { TICKLE_SERVICE } from "../../../core/tiers/app/render/tickle";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../../core/tiers/daemon";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines";
+import { DISK_RESERVE_DAEMON } from "../../../core/tiers/database/reserve/reserve";
 import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
 import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
@@ -67,7 +68,7 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
     })),
     FIREWALL_DAEMON,
   ],
-  database: [CONNECTIVITY_MONITOR, FIREWALL_DAEMON],
+  database: [CONNECTIVITY_MONITOR, DISK_RESERVE_DAEMON, FIREWALL_DAEMON],
   witness: [FIREWALL_DAEMON],
   store: [CONNECTIVITY_MONITOR, FIREWALL_DAEMON],
   storage: [

@@ -16,7 +16,10 @@ export const MIN_FREE_DISK_RATIO = 0.05;
 /** The tolerated clock difference. One second is enough to correlate logs and validate certificates. */
 export const MAX_CLOCK_OFFSET_SECONDS = 1;
 
-export function checkDisk(machine: { name: string }, facts: Pick<MachineFacts, "disk" | "inodes">): Finding[] {
+export function checkDisk(
+  machine: { name: string },
+  facts: Pick<MachineFacts, "disk" | "inodes" | "diskReserveProblem">,
+): Finding[] {
   const checkMount = (kind: string, { mount, total, free }: FilesystemCapacity): Finding[] => {
     const freeRatio = total === 0 ? 1 : free / total;
     if (freeRatio >= 2 * MIN_FREE_DISK_RATIO) return [];
@@ -35,7 +38,20 @@ export function checkDisk(machine: { name: string }, facts: Pick<MachineFacts, "
   return [
     ...facts.disk.flatMap((each) => checkMount("space", each)),
     ...facts.inodes.flatMap((each) => checkMount("files", each)),
+    ...(facts.diskReserveProblem === undefined ? [] : [describeUsedReserve(machine.name, facts.diskReserveProblem)]),
   ];
+}
+
+function describeUsedReserve(where: string, found: string): Finding {
+  return {
+    check: "disk",
+    where,
+    what: "the database's disk reserve",
+    severity: "drift",
+    expected: "unused",
+    found,
+    hint: "delete files or tables, or set a larger `database.flavor` or `database.bootVolume.size` (docs/full-disk.md)",
+  };
 }
 
 /**

@@ -57,6 +57,8 @@ export interface MachineFacts {
   sysctlFiles: string[];
   /** The status values reported by the database node. Database servers only. */
   database: Map<string, string>;
+  /** Which database disk is down to its reserve, if any. */
+  diskReserveProblem?: string;
   /** The backup status reported by the server. Empty if backups are not configured. */
   backup: Map<string, string>;
   /** The health problems reported by a data store server or a quorum witness. */
@@ -151,6 +153,7 @@ export function parseMachineFacts(
     staticVipConfigLines: lines("strays"),
     sysctlFiles: lines("sysctlfiles"),
     database: pairs("database"),
+    ...(lines("reserve").length > 0 && { diskReserveProblem: lines("reserve")[0] }),
     backup: pairs("backup"),
     storeProblems: lines("store"),
     storeWarnings: lines("store-warnings"),

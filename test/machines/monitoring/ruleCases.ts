@@ -58,6 +58,7 @@ function describeServer(name: string, role: string): Series {
       ha_cluster_database_connection_limit: "200",
       'ha_cluster_backup_failing name="database"': "0",
       'ha_cluster_problem check="backup",name="database",text="refused"': "_",
+      'ha_cluster_problem check="reserve",name="database",text="writes are refused"': "_",
       'ha_cluster_recovery_gap name="database"': "0",
       'ha_cluster_backup_due_timestamp_seconds name="database"': `${DAY}`,
       // A test failed on db1, and a later one passed on db2.
@@ -258,6 +259,13 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
   ],
   ["DiskAlmostFull", 40, { "(avail|free)_bytes.*db1": "50" }, ROOT_DISK, "/ on db1 has 5% of its space or inodes left"],
   ["DiskAlmostFull", 8, { "files_free.*db1": "2" }, ROOT_DISK, "/ on db1 has 2% of its space or inodes left"],
+  [
+    "DatabaseDiskFull",
+    4,
+    { "problem.*db1.*reserve": "1" },
+    {},
+    "The database on db1 is out of disk space: writes are refused",
+  ],
   [
     "DiskFillingUp",
     42,

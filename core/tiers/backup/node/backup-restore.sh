@@ -8,7 +8,9 @@ STAGED_RESTORE_DIR=$STATE/backup/staged # a loaded physical backup that is about
 FLAVOR_KEY=database.flavor # the stack file key that disk space errors suggest changing; stores override it
 CAN_START_SCRATCH_INSTANCE=yes # empty for the shared storage, whose backups are tested by reading them
 RESTORED_MESSAGE='applications can connect again' # ends the report of a restore; the shared storage overrides it
-RESERVED_DISK_KIB=524288 # disk space that must stay free for the live database
+# The disk space that must stay free for the live database, whose writes stop at its reserve; see reserve-watch.pl.
+RESERVED_DISK_KIB=$(($(cat /run/ha-cluster-reserve/reserve-mib 2>/dev/null || echo 0) * 1024))
+[ $RESERVED_DISK_KIB -ge 524288 ] || RESERVED_DISK_KIB=524288
 SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --skip-test-restore
 
 restore_free_disk_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }

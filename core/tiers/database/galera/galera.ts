@@ -117,6 +117,7 @@ export const galera: DatabaseEngine = {
   staticConfigFiles: GALERA_STATIC_UNIT_FILES,
   needsRestartForFile: (path) => path === MARIADB_STARTUP_CONFIG,
   services: ["mariadb"],
+  dataFolder: "/var/lib/mysql",
   daemons: [
     {
       unit: "mariadb.service",
@@ -170,7 +171,6 @@ export const galera: DatabaseEngine = {
     if (facts.size === 0) return undefined;
     const value = (name: string): string => facts.get(`wsrep_${name}`) ?? "";
     const wanted = [
-      { what: "its disk", expected: "free space", found: facts.get("disk") ?? "free space" },
       { what: "state", expected: SYNCED_WSREP_STATE, found: value("local_state_comment") },
       { what: "component", expected: SYNCED_CLUSTER_STATUS, found: value("cluster_status") },
     ];

@@ -4,6 +4,7 @@ set -eu
 
 # shellcheck disable=SC2034 # used by the engine scripts
 DATABASE_SECRET=/etc/ha-cluster/secrets/database # the application's password, as DATABASE_PASSWORD=…
+RESERVE_UNIT=/etc/systemd/system/ha-cluster-reserve.service
 
 . "$HERE/backup-push.sh"
 . "$HERE/database-users.sh"
@@ -64,6 +65,7 @@ database_pre_install() {
 database_apply_config() {
     reload_unit_files
     apply_network_config
+    update_running_unit "${RESERVE_UNIT##*/}"
     call_engine_hook apply_config
     apply_database_users "$(detect_database_engine)"
     [ -n "$ROLLING_BACK" ] || call_engine_hook prepare_databases
@@ -73,6 +75,7 @@ database_apply_config() {
 
 database_unapplied_files() {
     call_engine_hook unapplied_files
+    ! is_managed_file $RESERVE_UNIT || is_unit_running_and_enabled "${RESERVE_UNIT##*/}" || echo $RESERVE_UNIT
     # Package updates skip the database users: after an interrupted deployment, this node's user list may be outdated.
     [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(detect_database_engine)")" ] || echo "$USERS_SETTINGS"
     backup_unapplied_files

@@ -135,6 +135,7 @@ export const postgresql: DatabaseEngine = {
   needsRestartForFile: (path) =>
     [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT_PATH].includes(path),
   services: ["patroni", "etcd"],
+  dataFolder: "/var/lib/postgresql",
   daemons: [
     {
       unit: "patroni.service",

@@ -6,6 +6,7 @@ import { BASE_SYSCTLS } from "../../../render/network";
 import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
 import { type DatabaseCluster, requireDatabaseCluster, getDatabaseNode } from "../cluster";
 import { getDatabaseEngine } from "../engines";
+import { renderDiskReserveUnit } from "../reserve/reserve";
 import { renderDatabaseUserFiles, renderDatabaseUserPasswordFiles } from "../users/users";
 import type { Secrets } from "../../../config/spec";
 import { renderWitnessFiles } from "../witness";
@@ -18,6 +19,7 @@ export function renderDatabaseFiles(plan: Plan, node: PlannedDatabase): ConfigFi
     ...renderQuorumMemberFiles(plan, node, getDatabaseEngine(cluster).services),
     ...getDatabaseEngine(cluster).renderConfigFiles(cluster, getDatabaseNode(cluster, node.id)),
     ...planConnectivityMonitors(plan, node).map(renderConnectivityMonitorUnit),
+    renderDiskReserveUnit(cluster, getDatabaseEngine(cluster), node.id),
     ...renderBackupConfigFiles(cluster),
     ...renderDatabaseUserFiles(cluster.access),
   ];

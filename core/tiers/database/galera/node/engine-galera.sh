@@ -125,7 +125,7 @@ is_status_service_ok() {
 
 galera_unapplied_files() {
     is_managed_file "$GALERA_CONFIG" || return 0
-    if ! is_unit_running_and_enabled mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor || [ -e "$DISK_FULL_MARKER" ]; then
+    if ! is_unit_running_and_enabled mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor; then
         echo "$GALERA_NODE_FILE"
     elif file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"

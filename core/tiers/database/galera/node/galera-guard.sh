@@ -189,7 +189,7 @@ can_rejoin_after_crash() {
 }
 
 if [ "$1" = start ]; then
-    rm -f $RECOVERED_POSITION_FILE $BOOTSTRAP_SEQNO_FILE $BOOTSTRAP_ENV_FILE $SST_OPTIONS_FILE $DISK_FULL_MARKER
+    rm -f $RECOVERED_POSITION_FILE $BOOTSTRAP_SEQNO_FILE $BOOTSTRAP_ENV_FILE $SST_OPTIONS_FILE
     ! history_has_zero_uuid || history_recover_position
 fi
 OWN_POSITION=$(history_position_on_disk)

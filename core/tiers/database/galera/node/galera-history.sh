@@ -18,8 +18,6 @@ BOOTSTRAP_SEQNO_FILE=/run/ha-cluster-founded-at # seqno of a bootstrap that is n
 GVWSTATE=/var/lib/mysql/gvwstate.dat # Galera's last membership view; survives a power failure, but not a clean stop
 BOOTSTRAP_ENV_FILE=/run/ha-cluster-founds # makes this start of mariadb.service a bootstrap; see galera-majority.sh
 WRITER_MARKER=/var/lib/galera-status/writes # exists while clients write only to this node; see galera-watch.pl
-DISK_FULL_MARKER=/run/mysqld/aside # this node is out of rotation because its disk is full; see galera-room.sh
-RESUME_FREE_MIB=128 # free space at which a node with a full disk returns to rotation
 VERSION_TABLE_PREFIX=/var/lib/mysql/mysql/ha_cluster_version_ # empty tables that record each mariadb-upgrade
 OLDEST_MARIADB_VERSION=10.11
 EVENT_ID_SQL="MD5(CONCAT(db, '.', name))" # identifies a row of mysql.event. Part of the physical backup format
@@ -36,7 +34,6 @@ STATUS_BOOTSTRAPS='founded at' # followed by the cluster's past bootstraps; see 
 STATUS_BOOTSTRAP_PENDING='founding not noted yet'
 STATUS_DATA_VERSION='upgraded to' # followed by the MariaDB version that last upgraded the data
 STATUS_STREAMING='streams with' # the node offers state transfers by mariadb-backup; followed by "tls=STEP"
-STATUS_HAS_DISK_SPACE='room is left'
 STATUS_WITNESS_VOTES='witness votes'
 STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_membership_view
 STATUS_LAST_WRITER='wrote last'
@@ -47,9 +44,6 @@ MODE_BOOTSTRAPPING='founding' # the state of a node that is about to bootstrap; 
 # The wsrep local_state_comment, ready and cluster_status of a synced node. galera-watch.pl and galera.ts use it too.
 GALERA_SYNCED='Synced ON Primary'
 galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
-
-# galera_free_mib: prints the free space in the data directory, in MiB.
-galera_free_mib() { echo $(($(stat -f -c '%a * %S' /var/lib/mysql/) / 1048576)); }
 
 galera_sst_setting() { [ ! -e $GALERA_SST_SETTINGS_FILE ] || setting $GALERA_SST_SETTINGS_FILE "$1"; }
 

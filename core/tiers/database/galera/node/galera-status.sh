@@ -7,7 +7,6 @@
 #   - a bootstrap that is not yet recorded
 #   - the MariaDB version that upgraded the data
 #   - that this node offers state transfers by mariadb-backup, and its TLS setting
-#   - that enough disk space is free (for galera-room.sh)
 #   - that the load balancers send clients to this node
 #   - the status of scheduled events (for backups)
 #   - that a witness is a member
@@ -19,8 +18,6 @@ set -eu
 HERE=${0%/*}
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
-
-HEALTHY_FREE_MIB=512
 
 [ "${1-}" != all ] || exec "$HERE/galera-watch.pl" "$GALERA_SYNCED"
 # The timeout keeps a slow client or a hanging query from tying up a service instance.
@@ -57,8 +54,6 @@ if [ -z "$values" ]; then
     status='503 Service Unavailable' text='MariaDB does not answer'
 elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
-elif [ -e $DISK_FULL_MARKER ]; then
-    status='503 Service Unavailable' text='its disk is full: make room for /var/lib/mysql'
 elif galera_is_synced "$comment" "$ready" "$component"; then
     status='200 OK' text='synced'
 else
@@ -101,8 +96,6 @@ if [ -n "$threshold_mib" ] && [ $mode = primary ]; then
     [ "${size:-$threshold_mib}" -lt "$threshold_mib" ] || text="$text
 $STATUS_STREAMING tls=$(galera_sst_setting TLS)"
 fi
-[ $mode != primary ] || [ "$(galera_free_mib)" -lt $HEALTHY_FREE_MIB ] || text="$text
-$STATUS_HAS_DISK_SPACE"
 [ -z "${IS_WRITER-}" ] || [ "$status" != '200 OK' ] || text="$text
 $STATUS_ROLE writer"
 if [ "$status" = '200 OK' ]; then

@@ -5,7 +5,7 @@
 #             starts no program, and is answered also while MariaDB hangs
 #   else      of other nodes and of people: by galera-status.sh, which asks anew
 #
-# It also notes whether this node is the one that clients write to; see galera-majority.sh. And it runs galera-room.sh.
+# It also notes whether this node is the one that clients write to; see galera-majority.sh.
 # Modules of perl-base alone.
 use strict;
 use IPC::Open2 qw(open2);
@@ -16,12 +16,10 @@ my $AGAIN = 0.5;  # until one that has not let anybody in is tried again
 my $HANGS = 2;    # without an answer
 my $QUIET = 2;    # since another node has written, for this one to count as the writer
 my $PATIENCE = 5; # with whoever does not finish a request
-my $ROOM = 1;     # between two looks at the disk
 my $CHOSEN = 2;   # seconds for which a health check that names this node as the writer stays valid
 my $MOST = 64;    # requests at a time, of either kind
 my $WRITES = "/var/lib/galera-status/writes";
 my $LEAVING = "/run/ha-cluster/leaving";
-my $ASIDE = "/run/mysqld/aside";
 my ($SYNCED) = @ARGV;
 my @NAMES = qw(local_state_comment ready cluster_status cluster_conf_id last_committed replicated);
 my $QUESTION = "SHOW GLOBAL STATUS WHERE Variable_name IN (" . join(",", map { "'wsrep_$_'" } @NAMES) . "); SELECT 'end';\n";
@@ -30,7 +28,6 @@ my ($client, $from, $to, $heard, $asked); # the kept connection; since when it o
 my ($due, $said) = (0, undef);            # what it has said by names; nothing where it does not answer; undefined at first
 my (%requests, %children);
 my ($before, $highest, $own_at, $others_at, $noted); # see note_writer
-my ($looking, $looked_at) = (0, 0);       # see look_at_disk
 my $chosen_until = 0;                     # see the X-Writer header in render/stickyWriter.ts
 
 sub now { (POSIX::times())[0] / POSIX::sysconf(POSIX::_SC_CLK_TCK()) }
@@ -93,19 +90,12 @@ sub mark {
     start(["sync", $WRITES =~ s|/[^/]*$||r]);
 }
 
-sub look_at_disk {
-    return if $children{$looking} || now() - $looked_at < $ROOM || !$said || $said->{cluster_status} ne "Primary";
-    $looking = start([$0 =~ s|[^/]*$|galera-room.sh|r]);
-    $looked_at = now();
-}
-
 sub hangs { defined($asked) && now() - $asked >= $HANGS }
 
 # Why no client is to be sent here; the first line of galera-status.sh has the same words.
 sub lacks {
     return "MariaDB does not answer" if hangs() || !%$said;
     return "about to stop (farewell.sh)" if -e $LEAVING;
-    return "its disk is full: make room for /var/lib/mysql" if -e $ASIDE;
     return "" if "@$said{qw(local_state_comment ready cluster_status)}" eq $SYNCED;
     return "not synced: $said->{local_state_comment}, $said->{cluster_status}, ready $said->{ready}";
 }
@@ -156,5 +146,4 @@ while (1) {
     # systemd starts the other one for whoever waits at the socket.
     exit(0) if !%requests && !%children && is_outdated();
     take() if vec($ready, 0, 1);
-    look_at_disk() if !is_outdated();
 }

@@ -41,8 +41,6 @@ galera_require_safe_config_change() {
 $(galera_recovery_hint)"
     if [ "$(mariadb_state)" = active ]; then
         mariadb_require_responsive
-        [ ! -e "$DISK_FULL_MARKER" ] || [ "$(galera_free_mib)" -ge "$RESUME_FREE_MIB" ] ||
-            fail "This node is out of rotation because only $(galera_free_mib) MiB are free in $MARIADB_DATA_DIR. Free some disk space first. See docs/recover-a-database.md of ha-cluster, \"A database's disk is full\"."
         if galera_is_cluster_member; then
             if galera_is_stuck_as_donor; then
                 galera_require_safe_restart "Cannot restart MariaDB, which is stuck as a donor"

@@ -7,7 +7,6 @@ status=$(echo "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state_com
     timeout 3 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --connect-timeout=2 \
         --batch --skip-column-names 2>/dev/null) || exit 0
 printf '%s\n' "$status" | tr '\t' ' '
-[ ! -e /run/mysqld/aside ] || echo 'disk full: the node is out of rotation until you free some space'
 [ -z "${STATUS_ONLY-}" ] || exit 0
 echo "restart $(/opt/ha-cluster/galera-sizes.sh pending 2>/dev/null </dev/null)"
 echo "SELECT CONCAT('unreplicated ', GROUP_CONCAT(CONCAT_WS(':', engine, IFNULL(table_rows, 0), HEX(table_schema), HEX(table_name))))

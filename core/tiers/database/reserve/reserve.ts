@@ -1,0 +1,58 @@
+import { renderSystemdSandbox } from "../../../base/confinement";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
+import type { ChangedDefault } from "../../changedDefault";
+import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../daemon";
+import type { DatabaseCluster } from "../cluster";
+import type { DatabaseEngine } from "../engine";
+
+const UNIT_NAME = "ha-cluster-reserve.service";
+const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;
+
+export const DISK_RESERVE_DAEMON: Daemon = {
+  unit: UNIT_NAME,
+  runMode: "always",
+  configPaths: NO_CONFIG_FILES_PATTERN,
+  configLoadedAtStartOf: "main",
+  requiresFile: UNIT_PATH,
+};
+
+export const DISK_RESERVE_CHANGED_DEFAULT: ChangedDefault = {
+  path: UNIT_PATH,
+  before: /^$/,
+  after: /^(?!.*RESERVE=0\n)./s,
+  message:
+    "database: writes now fail while a server has less than 5% of its disk left (768 MiB to 5 GiB); `database.diskReserve: 0` turns that off",
+};
+
+/** Renders the unit of node/reserve-watch.pl. Changing it restarts only that script. */
+export function renderDiskReserveUnit(
+  { engine, nodes, diskReserve }: DatabaseCluster,
+  { dataFolder, services }: DatabaseEngine,
+  id: string,
+): ConfigFile {
+  const script = `${SERVER_SCRIPTS_DIR}/reserve-watch.pl`;
+  const peers = nodes.filter((node) => node.id !== id).map(({ address }) => address);
+  return file(
+    UNIT_PATH,
+    `[Unit]
+Description=Stops database writes before the disk is full
+ConditionPathExists=${script}
+RequiresMountsFor=${dataFolder}
+StartLimitIntervalSec=0
+
+[Service]
+Environment=ENGINE=${engine} SERVICE=${services[0]!} FOLDER=${dataFolder} PEERS=${peers.join()}${diskReserve === undefined ? "" : ` RESERVE=${diskReserve}`}
+ExecStart=${script}
+RuntimeDirectory=ha-cluster-reserve
+RuntimeDirectoryPreserve=yes
+# It has to outrun the fastest writer.
+Nice=-10
+CPUWeight=1000
+Restart=always
+RestartSec=1
+${renderSystemdSandbox({ PrivateTmp: undefined })}
+[Install]
+WantedBy=multi-user.target
+`,
+  );
+}
