@@ -14,6 +14,7 @@ import { activeSecretVersions } from "../core/diff/secretVersions";
 import { checkRunHistory, type DeploymentHistoryCheck } from "./checks/runHistory";
 import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "./checks/cloudResources";
 import { warnRetiredFlavors } from "./checks/flavors";
+import { queryBootVolumeSizes } from "./cloud/growBootVolumes";
 import { queryRetiredFlavors } from "./cloud/retiredFlavors";
 import { withNovaFaults } from "./cloud/serverFailures";
 import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
@@ -105,17 +106,19 @@ function readOperatorIntent({ spec, deployed }: LoadedStack, options: RunOptions
 }
 
 async function queryCloudFacts({ plan, deployed }: LoadedStack, intent: OperatorOverrides, options: RunOptions) {
-  const [{ cloud, problems }, { enablesPortSecurity, problems: networkProblems }, retiredFlavors] = await Promise.all([
-    queryImagesAndZones(plan, matchServers(plan, deployed), intent),
-    queryPortSecurity(plan, deployed, options.openCloudSession),
-    queryRetiredFlavors(deployed, options.openCloudSession),
-  ]);
+  const [{ cloud, problems }, { enablesPortSecurity, problems: networkProblems }, retiredFlavors, bootVolumeSizes] =
+    await Promise.all([
+      queryImagesAndZones(plan, matchServers(plan, deployed), intent),
+      queryPortSecurity(plan, deployed, options.openCloudSession),
+      queryRetiredFlavors(deployed, options.openCloudSession),
+      queryBootVolumeSizes(deployed, options.openCloudSession),
+    ]);
   // A new database password can only be sent to servers that are running.
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;
   const off =
     isRotatingPassword && !options.isPreview ? await findStoppedServers(deployed, options.openCloudSession) : [];
   return {
-    cloud: { ...cloud, stoppedServers: off, enablesPortSecurity, retiredFlavors },
+    cloud: { ...cloud, stoppedServers: off, enablesPortSecurity, retiredFlavors, bootVolumeSizes },
     // During `ha-cluster recover`, ports that are missing from the state may exist.
     problems: [...problems, ...(options.isRecoveryRun ? [] : networkProblems)],
   };

@@ -1,6 +1,8 @@
 import { type Change, computeClusterChange } from "../core/diff/change";
 import { checkZoneCapacity } from "../core/diff/checks/zones";
 import type { ZoneCapacity } from "../core/diff/zoneMoves";
+import { growBootVolumes } from "./cloud/growBootVolumes";
+import { listLockServers } from "./lockCluster";
 import { addPortAddresses } from "./cloud/portAddresses";
 import { watchServerFailures } from "./cloud/serverFailures";
 import { probeZoneCapacity } from "./cloud/probeZoneCapacity";
@@ -21,7 +23,7 @@ export interface ChangeReadyToDeploy extends ValidatedClusterChange {
 
 /**
  * Makes the OpenStack changes that are not Pulumi resources: tests for free IP addresses and zone capacity, adds new
- * addresses to the load balancers' ports, and records this deployment in Nova. Does nothing in a read-only run,
+ * addresses to the load balancers' ports, grows boot volumes, and records this deployment in Nova. Does nothing in a read-only run,
  * or without a cloud.
  *
  * @returns the diff, with server moves ordered by the capacity that was found
@@ -43,6 +45,8 @@ export async function prepareCloud(
   const change = changeWith(capacity.zoneCapacity);
   failOnProblems([...capacity.problems, ...firstProblemPerPath(checkZoneCapacity(change, cloud))]);
 
+  if (change.growing.length > 0 && !options.isTargetedRun)
+    failOnProblems(await growBootVolumes(change.growing, listLockServers(stack, options), await openCloudSession()));
   failOnProblems(await addPortAddresses(plan, change, openCloudSession));
   void watchServerFailures(change, openCloudSession, logWarnings);
   return { ...diff, change, cloud, runNote: await diff.history.recordRunInCloud() };

@@ -1,3 +1,4 @@
+import { until } from "../poll";
 import type { CloudSession } from "./session";
 
 export interface CinderVolume {
@@ -24,7 +25,10 @@ function hasEndpoint(session: CloudSession, type: string): boolean {
   }
 }
 
-/** A minimal read-only Cinder client. */
+/** The first Cinder microversion that extends an attached volume. */
+const ONLINE_EXTEND_MICROVERSION = "3.42";
+
+/** A minimal Cinder client. */
 export class Cinder {
   private constructor(
     private readonly session: CloudSession,
@@ -48,6 +52,22 @@ export class Cinder {
   async listVolumeTypes(): Promise<string[]> {
     const response = await this.session.read<{ volume_types: { name: string }[] }>(this.serviceType, "types");
     return response.volume_types.map(({ name }) => name);
+  }
+
+  /** Extends an attached volume to `size` GiB, unless it is that large already. */
+  async extendBootVolume(id: string, size: number): Promise<void> {
+    type Volume = CinderVolume & { size: number; bootable: string };
+    const read = async () => (await this.session.read<{ volume: Volume }>(this.serviceType, `volumes/${id}`)).volume;
+    const settle = () => until(`volume ${id}`, read, ({ status }) => status !== "extending", { seconds: 600 });
+    const before = await settle();
+    if (before.bootable !== "true") throw new Error(`its first volume, ${id}, is not bootable`);
+    if (before.size >= size) return;
+    await this.session.call(this.serviceType, `volumes/${id}/action`, "POST", {
+      body: { "os-extend": { new_size: size } },
+      microversion: ONLINE_EXTEND_MICROVERSION,
+    });
+    const after = await settle();
+    if (after.size < size) throw new Error(`Cinder did not extend volume ${id}, and its status is ${after.status}`);
   }
 
   /** Returns the project's quotas by name, such as `gigabytes`, or `gigabytes_ssd` for the volume type `ssd`. */

@@ -128,6 +128,20 @@ export class Nova {
     await this.runAction(server, { "os-stop": null });
   }
 
+  /** Returns the ID of the volume with the lowest device name, such as /dev/vda. */
+  async findFirstVolume(server: string): Promise<string> {
+    type Attachments = { volumeAttachments: { volumeId: string; device: string }[] };
+    const response = await this.session.read<Attachments>("compute", `servers/${server}/os-volume_attachments`);
+    const [first] = response.volumeAttachments.sort((a, b) => a.device.localeCompare(b.device));
+    if (!first) throw new Error(`Nova lists no volume for server ${server}`);
+    return first.volumeId;
+  }
+
+  /** Sets these keys of the server's metadata, and keeps the others. */
+  async updateMetadata(server: string, metadata: Record<string, string>): Promise<void> {
+    await this.session.call("compute", `servers/${server}/metadata`, "POST", { body: { metadata } });
+  }
+
   /** Lists the IDs of the Neutron ports attached to the server. */
   async portsOf(server: string): Promise<string[]> {
     const path = `servers/${server}/os-interface`;

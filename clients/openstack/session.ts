@@ -53,7 +53,7 @@ export class CloudSession {
   /**
    * Sends a request to a service, and logs in again if the token has expired.
    *
-   * @param requestOptions the JSON `body`, the Nova `microversion` if a newer one is needed, and the timeout in
+   * @param requestOptions the JSON `body`, the Nova or Cinder `microversion` if a newer one is needed, and the timeout in
    * `seconds` (default: 60)
    */
   call(type: string, path: string, method = "GET", requestOptions: CloudRequestOptions = {}): Promise<Response> {
@@ -76,7 +76,10 @@ export class CloudSession {
       method,
       headers: {
         "X-Auth-Token": this.token,
-        ...(microversion !== undefined && { "X-OpenStack-Nova-API-Version": microversion }),
+        ...(microversion !== undefined &&
+          (type === "compute"
+            ? { "X-OpenStack-Nova-API-Version": microversion }
+            : { "OpenStack-API-Version": `volume ${microversion}` })),
         ...(body !== undefined && { "Content-Type": "application/json" }),
       },
       ...(body !== undefined && { body: JSON.stringify(body) }),

@@ -34,7 +34,19 @@ export function bootVolumeChangeEffects(roleKey: string): Record<string, StackKe
     "replace",
     "The servers listed in `mayReplace` are recreated with a new root disk, one at a time. Other deployed servers keep their root disk and its settings",
   );
-  return Object.fromEntries(["size", "type", "keep"].map((key) => [`${roleKey}.bootVolume.${key}`, effect]));
+  return {
+    [`${roleKey}.bootVolume.size`]: defineStackKeyEffect(
+      "reload",
+      "A larger size [extends each volume and its file system](boot-volumes.md#grow-a-volume), one server at a time. A smaller size applies only to new servers, and to those listed in `mayReplace`",
+    ),
+    [`${roleKey}.bootVolume.type`]: effect,
+    [`${roleKey}.bootVolume.keep`]: effect,
+  };
+}
+
+/** Returns the deployed boot volume as it will be after growing to the planned size. A volume never shrinks. */
+export function withPlannedGrowth(current?: BootVolume, planned?: BootVolume): BootVolume | undefined {
+  return current && { ...current, size: Math.max(current.size, planned?.size ?? 0) };
 }
 
 /** Describes a root disk with all its settings, so two descriptions are equal only if the settings are equal. */

@@ -1,4 +1,4 @@
-import { describeRootDisk } from "../base/bootVolume";
+import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume";
 import { type Plan, type PlannedServer, listServers } from "../plan/plan";
 import {
   type Deployed,
@@ -73,6 +73,8 @@ export interface CloudFacts {
    * undefined if the server was deleted too.
    */
   retiredFlavors?: Record<string, string | undefined>;
+  /** The sizes in GiB to which the boot volumes have grown, by server ID. */
+  bootVolumeSizes?: Record<string, number>;
   /** IDs of the stopped or deleted servers. Queried only by `up`, and only before a password rotation. */
   stoppedServers?: readonly string[];
   /** Whether to enable port security on the cluster's networks: only in a first deployment, if Neutron supports it. */
@@ -108,6 +110,8 @@ export interface Change
   resized: ServerResizeOrReplacement[];
   /** The deployed servers that are deleted and recreated, in replacement order. */
   replaced: ServerResizeOrReplacement[];
+  /** The deployed servers whose boot volume is extended while they run. */
+  growing: PlannedAndDeployedServer[];
   /** The resources that this run must not replace, whatever the provider finds. */
   irreplaceable: ServerResource[];
   /** The servers that stay, and whose flavor the provider cannot read. */
@@ -158,7 +162,11 @@ export interface Change
   isolatesAppGroups: boolean;
 }
 
-export function matchServers(plan: Plan, deployed: Deployed, { retiredFlavors = {} } = NO_CLOUD_FACTS): MatchedServers {
+export function matchServers(
+  plan: Plan,
+  deployed: Deployed,
+  { retiredFlavors = {}, bootVolumeSizes = {} } = NO_CLOUD_FACTS,
+): MatchedServers {
   const planned = managedServers(plan);
   const deployedById = new Map(deployed.servers.map((each) => [each.id, each]));
   const ids = new Set(planned.map(({ id }) => id));
@@ -167,7 +175,11 @@ export function matchServers(plan: Plan, deployed: Deployed, { retiredFlavors = 
     if (!found) return [];
     // An unknown flavor is no reason for a resize.
     const flavor = (node.id in retiredFlavors ? retiredFlavors[node.id] : found.flavor) || node.flavor!;
-    return [{ planned: node, current: { ...found, flavor } }];
+    const bootVolume = found.bootVolume && {
+      ...found.bootVolume,
+      size: bootVolumeSizes[node.id] ?? found.bootVolume.size,
+    };
+    return [{ planned: node, current: { ...found, flavor, ...(bootVolume && { bootVolume }) } }];
   });
   const kept = pairs.filter((pair) => pair.current.pushed);
   return {
@@ -271,6 +283,13 @@ export function computeClusterChange(
     ],
     resized,
     replaced: applyZoneMoveOrder(replaced, zoneMoves.steps, ({ planned }) => planned.id),
+    // `ha-cluster replace` must work even if the cloud cannot extend the other servers' volumes.
+    growing: kept.filter(
+      ({ planned, current }) =>
+        mayRepair.length === 0 &&
+        !recreated.includes(planned.id) &&
+        (planned.bootVolume?.size ?? 0) > (current.bootVolume?.size ?? Infinity),
+    ),
     zoneMoves,
     postponed,
     recreatedUnfinished,
@@ -335,11 +354,13 @@ export function describeReasonsToRecreate(
   const sameImage = wanted === undefined ? sameName : wanted === current.imageId || (byName && sameName);
   const zone = zones[planned.id] ?? current.zone;
   const [oldDisk, newDisk] = [describeRootDisk(current.bootVolume), describeRootDisk(planned.bootVolume)];
+  // The disk of an unfinished server cannot be grown over SSH.
+  const grown = current.pushed ? withPlannedGrowth(current.bootVolume, planned.bootVolume) : current.bootVolume;
   return [
     ...(sameImage
       ? []
       : [`image ${formatImage(current.image, current.imageId)} to ${formatImage(planned.image ?? "", wanted)}`]),
-    ...(oldDisk === newDisk ? [] : [`${oldDisk} to ${newDisk}`]),
+    ...(describeRootDisk(grown) === newDisk ? [] : [`${oldDisk} to ${newDisk}`]),
     ...(zone === planned.availabilityZone ? [] : [`zone ${zone} to ${planned.availabilityZone}`]),
   ];
 }

@@ -1,4 +1,4 @@
-import { describeRootDisk } from "../base/bootVolume";
+import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume";
 import type { Role } from "../plan/servers";
 import { hasBuildStep } from "../tiers/app/options";
 import { ENVIRONMENT_FILE } from "../tiers/app/render/environment";
@@ -130,6 +130,10 @@ export function summarizeDiff(
       planned.datacenter,
       `${planned.id}: STOPPED and started again, ${current.flavor} → ${planned.flavor ?? ""}; one server at a time`,
     ]),
+    ...change.growing.map(({ planned, current }): [string, string] => [
+      planned.datacenter,
+      `${planned.id}: its boot volume grows from ${current.bootVolume!.size} to ${planned.bootVolume!.size} GiB; nothing stops`,
+    ]),
     ...change.replaced.map(({ planned, reasons }): [string, string] => [
       planned.datacenter,
       `${planned.id}: DELETED and recreated, ${reasons.join(", ")}; ${describeRecreation(planned)}; one server at a time`,
@@ -242,7 +246,11 @@ function describeOutdatedImages({ kept, replaced, postponed }: Change): string[]
 
 function describeOutdatedRootDisks({ kept, mayReplace }: Change): string[] {
   const ids = kept
-    .filter(({ planned, current }) => describeRootDisk(planned.bootVolume) !== describeRootDisk(current.bootVolume))
+    .filter(
+      ({ planned, current }) =>
+        describeRootDisk(planned.bootVolume) !==
+        describeRootDisk(withPlannedGrowth(current.bootVolume, planned.bootVolume)),
+    )
     .map(({ planned }) => planned.id)
     .filter((id) => !mayReplace.includes(id));
   if (ids.length === 0) return [];

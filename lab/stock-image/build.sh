@@ -36,5 +36,14 @@ chroot "$root" systemctl enable systemd-networkd.service lab-ssh.socket
 
 cp "$root"/boot/vmlinuz-* "$target/vmlinuz"
 cp "$root"/boot/initrd.img-* "$target/initrd.img"
-mkfs.ext4 -q -L root -d "$root" "$target/root.img" 2G
+# Debian's layout: the root partition is number 1, and comes last so that it can grow. The boot partitions stay empty.
+truncate -s 2G "$root/root.img"
+chroot "$root" sfdisk --quiet --no-reread --no-tell-kernel /root.img <<'TABLE'
+label: gpt
+/root.img14: start=1MiB, size=3MiB, type=21686148-6449-6E6F-744E-656564454649
+/root.img15: start=4MiB, size=124MiB, type=uefi
+/root.img1: start=128MiB, size=1919MiB, type=4F68BCE3-E8CD-4DB1-96E7-FBCAF984B709
+TABLE
+mv "$root/root.img" "$target/"
+mkfs.ext4 -q -F -L root -E offset=$((128 << 20)),nodiscard -d "$root" "$target/root.img" 1919M
 rm -r --one-file-system "$root"

@@ -19,7 +19,7 @@ interface VolumeRequest {
 }
 
 /**
- * Checks that Cinder can create the boot volumes, and create or extend the storage volumes. Makes no request if no
+ * Checks that Cinder can create or extend the boot volumes and the storage volumes. Makes no request if no
  * volume changes.
  */
 export async function checkCinderVolumes(
@@ -43,6 +43,10 @@ export async function checkCinderVolumes(
       ? [{ ...server.bootVolume, key: configKeyForBootVolume(server), previous: old?.keep ? undefined : old }]
       : [];
   });
+  for (const { planned, current } of change.growing) {
+    const previous = current.bootVolume!;
+    bootVolumes.push({ ...previous, size: planned.bootVolume!.size, key: configKeyForBootVolume(planned), previous });
+  }
   if (growing.length + possiblyNew.length + bootVolumes.length === 0) return [];
   const check = async (): Promise<Problem[]> => {
     const cinder = Cinder.find(await openSession());

@@ -57,13 +57,15 @@ class VirtualMachine:
         if self.boots_from_volume:
             # The stock image's machine type in Glance is q35, on which Nova attaches the config drive by SATA.
             hardware = ["-machine", "q35", "-device", "ide-cd,drive=config"]
+            root = "/dev/vda1"
             # PCI slot 1 holds the random number generator.
             interface_parameters = f"lab.interface=enp0s{2 + len(nics)}"
         else:
             hardware = ["-drive", f"if=none,id=root,format=qcow2,cache=unsafe,discard=unmap,file={self.disk.file}",
                         "-device", "virtio-blk-pci,drive=root", "-device", "virtio-blk-pci,drive=config"]
+            root = "/dev/vda"
             interface_parameters = f"net.ifnames=0 lab.interface=eth{len(nics)}"
-        parameters = (f"root=/dev/vda rw console=ttyS0 {EMULATION_PARAMETERS} "
+        parameters = (f"root={root} rw console=ttyS0 {EMULATION_PARAMETERS} "
                       f"{interface_parameters} lab.address={MANAGEMENT_ADDRESS}/24 lab.key={public_key}")
         argv = [
             *network.in_namespace(namespace), PROGRAM, "-accel", "tcg,tb-size=768", "-m", str(memory_mib),

@@ -123,7 +123,7 @@ test $(cat /proc/sys/net/ipv4/conf/eth0/rp_filter) = 2`,
     configure({ "loadBalancers.bootVolume": { size: 6, type: "__DEFAULT__" } });
     await stack.up([], COMMAND_OPTIONS);
     const rootDisks = await Promise.all(
-      BALANCERS.map((name) => lab.sshOrThrow(name, "lsblk -nro SERIAL,SIZE $(findmnt -no SOURCE /)")),
+      BALANCERS.map((name) => lab.sshOrThrow(name, "lsblk -dnro SERIAL,SIZE /dev/vda")),
     );
     assert.deepEqual(
       rootDisks.sort(),
@@ -174,7 +174,27 @@ test $(cat /proc/sys/net/ipv4/conf/eth0/rp_filter) = 2`,
     }
   });
 
-  test("a new size deletes no volume, even after the state was lost", async () => {
+  test("a larger size grows each volume, partition and file system in place, even on a full disk", async () => {
+    const onBoth = (script: string) => Promise.all(BALANCERS.map((name) => lab.sshOrThrow(name, script)));
+    const readIdentity = async () => [await listVolumeIds(), await onBoth("cat /proc/sys/kernel/random/boot_id")];
+    const readSizes = () => onBoth("lsblk -dnro SIZE /dev/vda /dev/vda1; df -BG --output=source,size / | tail -n 1");
+    const identity = await readIdentity();
+    for (const sizes of await readSizes()) assert.match(sizes, /^6G\n5\.9G\n\/dev\/vda1 +6G\n$/);
+    await lab.sshOrThrow(BALANCERS[1], "fallocate -l 6G /filler; cat /dev/zero >>/filler; test -s /filler");
+    configure({ "loadBalancers.bootVolume.size": 8, mayReplace: ["lb-dc1"] });
+    assert.match((await stack.preview()).stdout, /lb-dc1: its boot volume grows from 6 to 8 GiB; nothing stops/);
+    await stack.up([], COMMAND_OPTIONS);
+    for (const sizes of await readSizes()) assert.match(sizes, /^8G\n7\.9G\n\/dev\/vda1 +8G\n$/);
+    assert.deepEqual(await readIdentity(), identity);
+    await lab.sshOrThrow(BALANCERS[1], "rm /filler");
+    await waitUntilServed();
+    configure({ mayReplace: [] });
+    const { code, stdout, stderr } = await stack.preview(["--refresh", "--expect-no-changes"]);
+    assert.equal(code, 0, stdout + stderr);
+    assert.doesNotMatch(stdout, /boot volume|bootVolume/);
+  });
+
+  test("a smaller size deletes no volume, even after the state was lost", async () => {
     const volumeIds = await listVolumeIds();
     configure({ "loadBalancers.bootVolume.size": 7 });
     await project.erasePulumiState();
@@ -188,7 +208,7 @@ test $(cat /proc/sys/net/ipv4/conf/eth0/rp_filter) = 2`,
 
   test("`replace` deletes the volume, and creates one of the new size", async () => {
     await project.runCli("replace", "lb-dc1", "--yes");
-    assert.equal(await lab.sshOrThrow(BALANCERS[0], "lsblk -nro SIZE /dev/vda"), "7G\n");
+    assert.equal(await lab.sshOrThrow(BALANCERS[0], "lsblk -dnro SIZE /dev/vda"), "7G\n");
     await assertFirstBootSucceeded(BALANCERS[0]);
     assert.equal((await listVolumeIds()).length, 2);
   });

@@ -71,8 +71,22 @@ test("a changed boot volume recreates only the servers in mayReplace", () => {
       mayRepair: [],
     }).replaced.map(({ planned, reasons }) => `${planned.id}: ${reasons.join()}`);
   assert.deepEqual(listReplaced({ bootVolume: { size: 20 } }), []);
-  assert.deepEqual(listReplaced({ bootVolume: { size: 30 } }), ["db-dc1: 20 GiB boot volume to 30 GiB boot volume"]);
+  assert.deepEqual(listReplaced({ bootVolume: { size: 30 } }), []);
+  assert.deepEqual(listReplaced({ bootVolume: { size: 10 } }), ["db-dc1: 20 GiB boot volume to 10 GiB boot volume"]);
   assert.deepEqual(listReplaced({}), ["db-dc1: 20 GiB boot volume to local disk"]);
+});
+
+test("a boot volume grows until Nova has recorded the new size, but not during a repair", () => {
+  const listGrowing = (bootVolumeSizes: Record<string, number>, mayRepair: string[] = []): string[] =>
+    computeClusterChange(
+      createPlan(specOf(dualStack({ database: { bootVolume: { size: 30 } } }))),
+      parseDeployedState(stateWithBootVolumes()),
+      { mayDelete: [], mayReplace: [], mayRepair },
+      { images: {}, zones: {}, bootVolumeSizes },
+    ).growing.map(({ planned }) => planned.id);
+  assert.deepEqual(listGrowing({}).sort(), ["db-dc1", "db-dc2", "db-dc3"]);
+  assert.deepEqual(listGrowing({ "db-dc1": 30, "db-dc2": 40 }), ["db-dc3"]);
+  assert.deepEqual(listGrowing({}, ["acme-db-dc1"]), []);
 });
 
 test("a diskless flavor needs a boot volume, also for a resize", async () => {
@@ -97,9 +111,12 @@ test("a boot volume needs Cinder, a known type and the image's minimum size", as
 
 test("the quota must cover new boot volumes, minus those that are deleted first", async () => {
   assert.deepEqual(await check({ database: { bootVolume: { size: 11 } } }), ["(quota of gigabytes)"]);
-  const larger = { database: { bootVolume: { size: 50 } }, mayReplace: ["db-dc1"] };
-  assert.deepEqual(await check(larger, stateWithBootVolumes()), []);
-  assert.deepEqual(await check(larger, stateWithBootVolumes({ keep: true })), ["(quota of gigabytes)"]);
+  const sized = (size: number) => ({ database: { bootVolume: { size } } });
+  assert.deepEqual(await check(sized(30), stateWithBootVolumes()), []);
+  assert.deepEqual(await check(sized(31), stateWithBootVolumes()), ["(quota of gigabytes)"]);
+  const smaller = { ...sized(19), mayReplace: ["db-dc1", "db-dc2"] };
+  assert.deepEqual(await check(smaller, stateWithBootVolumes()), []);
+  assert.deepEqual(await check(smaller, stateWithBootVolumes({ keep: true })), ["(quota of gigabytes)"]);
 });
 
 test("an Ubuntu image is refused unless the cluster already runs it", async () => {
