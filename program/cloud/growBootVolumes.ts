@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { Cinder } from "../../clients/openstack/cinder";
 import { Nova } from "../../clients/openstack/nova";
 import type { CloudSession } from "../../clients/openstack/session";
+import { PACKAGE_ROOT } from "../../clients/project";
 import { keepProcessAlive, SshPool, type SshServer } from "../../clients/ssh/sshPool";
 import type { BootVolume } from "../../core/base/bootVolume";
 import type { Problem } from "../../core/config/problems";
@@ -18,7 +19,7 @@ import type { Deployed } from "../../core/state/deployed";
  * server to change its size. The size is therefore changed here, and recorded in the server's Nova metadata.
  */
 
-const GROW_SCRIPT = join(__dirname, "../../core/scripts/on-demand/grow-root-disk.sh");
+const GROW_SCRIPT = join(PACKAGE_ROOT, "core/scripts/on-demand/grow-root-disk.sh");
 const GROW_TIMEOUT_SECONDS = 600;
 
 /** Reads the sizes that Nova has recorded, which the Pulumi state learns only in a refresh. */
@@ -49,9 +50,8 @@ export async function growBootVolumes(
   growing: readonly PlannedAndDeployedServer[],
   logins: readonly SshServer[],
   session: CloudSession,
-  pool: Pick<SshPool, "run" | "close"> = new SshPool(logins),
 ): Promise<Problem[]> {
-  const nova = new Nova(session);
+  const [nova, pool] = [new Nova(session), new SshPool(logins)];
   for (const { planned, current } of growing) {
     const { size } = planned.bootVolume!;
     let hint = `see \`openstack volume message list\`. If this cloud cannot extend attached volumes, run: ha-cluster replace ${planned.id}`;
