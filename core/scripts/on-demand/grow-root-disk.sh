@@ -14,7 +14,7 @@ device=$(readlink -f "$(findmnt -nvo SOURCE /)")
 entry=$(readlink -f "/sys/class/block/${device##*/}")
 disk=$entry
 [ ! -e "$entry/partition" ] || disk=${entry%/*}
-[ -e "$disk/device" ] || fail "the root file system is on $device, which is not a plain partition. Use an image without LVM or encryption"
+[ ! -e "$disk/dm" ] || fail "the root file system is on $device, which is not a plain partition. Use an image without LVM or encryption"
 
 attempts=60
 until [ $(($(cat "$disk/size") / 2097152)) -ge "$1" ]; do

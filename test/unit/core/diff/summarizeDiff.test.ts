@@ -148,7 +148,7 @@ describe("the change summary", () => {
     assert.ok(lines.some((line) => line.endsWith("db-dc2: DELETED at the end, with its copy of the data")));
     assert.ok(lines.some((line) => line.endsWith("lb-dc2: DELETED at the end")));
     assert.ok(
-      lines.some((line) => /db-dc1: galera, \S+at-once\.cnf, nftables\.conf changed; nothing stops$/.test(line)),
+      lines.some((line) => /db-dc1: galera, \S+at-once\.cnf, nftables\.conf, \S+ changed; nothing stops$/.test(line)),
       lines.join("\n"),
     );
   });

@@ -25,7 +25,7 @@ my %own = (name => "this server", room => 0, reserve => 0, alarms => 0, serves =
 my (%peers, %running, %handled_alarms, %published);
 my ($round, $free, $alarm_room, $last_mode, $next_enforcement, $is_abort_due, $alone_rounds) = (0, undef, 0, "", $SECOND);
 
-# The ballast holds a quarter of the reserve, for the case that another program fills the disk. It has no name, so that
+# The ballast holds a part of the reserve, for the case that another program fills the disk. It has no name, so that
 # no state transfer or backup copies it.
 my $ballast;
 sub ballast_size { $ballast ? (stat($ballast))[12] >> 11 : 0 }
@@ -48,7 +48,8 @@ sub measure_disk {
     my $room = $own{room} = $free + ballast_size();
     # Released any earlier, the space would go to the program that is filling the disk.
     truncate($ballast, ballast_size() << 19) if $ballast && $was_exhausted && $free < $EXHAUSTED;
-    grow_ballast($reserve >> 2) if $round % (10 * $SECOND) == 0 && ballast_size() < $reserve >> 2 && $room > $reserve / 2;
+    my $wanted = min(256, $reserve >> 2);
+    grow_ballast($wanted) if $round % (10 * $SECOND) == 0 && ballast_size() < $wanted && $room > $reserve / 2;
 
     if ($room >= $reserve * ($own{alarms} ? 1.25 : 1)) {
         $own{alarms} = 0;
