@@ -34,6 +34,7 @@ STATUS_BOOTSTRAPS='founded at' # followed by the cluster's past bootstraps; see 
 STATUS_BOOTSTRAP_PENDING='founding not noted yet'
 STATUS_DATA_VERSION='upgraded to' # followed by the MariaDB version that last upgraded the data
 STATUS_STREAMING='streams with' # the node offers state transfers by mariadb-backup; followed by "tls=STEP"
+STATUS_HAS_DISK_SPACE='room is left' # read only by earlier releases
 STATUS_WITNESS_VOTES='witness votes'
 STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_membership_view
 STATUS_LAST_WRITER='wrote last'

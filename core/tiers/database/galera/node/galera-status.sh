@@ -7,6 +7,7 @@
 #   - a bootstrap that is not yet recorded
 #   - the MariaDB version that upgraded the data
 #   - that this node offers state transfers by mariadb-backup, and its TLS setting
+#   - that enough disk space is free
 #   - that the load balancers send clients to this node
 #   - the status of scheduled events (for backups)
 #   - that a witness is a member
@@ -96,6 +97,8 @@ if [ -n "$threshold_mib" ] && [ $mode = primary ]; then
     [ "${size:-$threshold_mib}" -lt "$threshold_mib" ] || text="$text
 $STATUS_STREAMING tls=$(galera_sst_setting TLS)"
 fi
+[ $mode != primary ] || [ -s /run/ha-cluster-reserve/problem ] || text="$text
+$STATUS_HAS_DISK_SPACE"
 [ -z "${IS_WRITER-}" ] || [ "$status" != '200 OK' ] || text="$text
 $STATUS_ROLE writer"
 if [ "$status" = '200 OK' ]; then
