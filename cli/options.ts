@@ -41,3 +41,9 @@ export function createMinimumNumberParser(minimum: number): (value: string) => n
     return Number(value);
   };
 }
+
+/** Parses the name of a database or of a database user. */
+export function parseSqlName(value: string): string {
+  if (!/^\w+$/.test(value)) throw new InvalidArgumentError("Expected only letters, digits and underscores.");
+  return value;
+}

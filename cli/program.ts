@@ -33,6 +33,8 @@ export const SUBCOMMANDS: Record<string, string> = {
   backup: "Take, list or test backups",
   restore: "Restore a database or store from a backup",
   import: "Load an SQL dump into the database",
+  export: "Write an SQL dump of a database or of a backup",
+  sql: "Open the database's client, or a tunnel for your own",
   "import-files": "Copy a local folder into a shared folder",
   recover: "Recover from an interrupted run or a lost database quorum",
   unlock: "Break the lock of an operation that hangs",

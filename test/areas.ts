@@ -22,6 +22,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   "physical-backups": { description: "Physical backups and point-in-time recovery", minutes: 25 },
   "store-backups": { description: "Backups of Redis, MongoDB and Elasticsearch", minutes: 16 },
   imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 5 },
+  access: { description: "`export`, `sql` and its tunnel", minutes: 10 },
   fleet: { description: "Three customers in one project, from the installed package", minutes: 17 },
   operations: { description: "`verify`, `patch`, `replace`, locks and several operators", minutes: 16 },
   monitoring: { description: "The alert rules, and alerts for real faults", minutes: 23 },

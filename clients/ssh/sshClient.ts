@@ -4,7 +4,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { Duplex } from "node:stream";
+import { Duplex, pipeline, type Readable } from "node:stream";
 import { quoteForShell } from "../../core/base/shell";
 import { exec, type ExecOptions, type ExecResult, requireSuccess } from "../exec";
 import { interruptSignal } from "../interruption";
@@ -141,11 +141,16 @@ export class SshClient {
     return code === SSH_FAILURE_EXIT_CODE ? summarizeSshErrors(stderr) : undefined;
   }
 
-  /** Runs a command, or a login shell if it is empty, on this process's terminal. Returns the exit code. */
-  async runOnTerminal(name: string, command: readonly string[], forceTty = false): Promise<number> {
+  /**
+   * Runs a command, or a login shell if it is empty, on this process's terminal. Returns the exit code.
+   *
+   * @param input replaces this process's standard input
+   */
+  async runOnTerminal(name: string, command: readonly string[], forceTty = false, input?: Readable): Promise<number> {
     interruptSignal.throwIfAborted();
     const args = [...(forceTty ? ["-t"] : []), ...this.sshArguments(name), "--", ...command];
-    const ssh = spawn("ssh", args, { stdio: "inherit" });
+    const ssh = spawn("ssh", args, { stdio: [input ? "pipe" : "inherit", "inherit", "inherit"] });
+    if (input) pipeline(input, ssh.stdin!, () => undefined);
     interruptSignal.addEventListener("abort", () => ssh.kill());
     const [code] = (await once(ssh, "exit")) as [number | null];
     return code ?? SSH_FAILURE_EXIT_CODE;
@@ -167,6 +172,43 @@ export class SshClient {
     } finally {
       ssh.kill();
     }
+  }
+
+  /** Yields the output of a script that runs as root, and passes its standard error on. Throws if the script fails. */
+  async *readBytes(name: string, script: string, signal: AbortSignal): AsyncGenerator<Buffer> {
+    const args = [...this.sshArguments(name), `sudo -n sh -c ${quoteForShell(script)}`];
+    const ssh = spawn("ssh", args, { stdio: ["ignore", "pipe", "inherit"], signal });
+    // A shared connection keeps the pipe open after ssh has been killed.
+    ssh.on("error", (error) => ssh.stdout.destroy(error));
+    const exited = new Promise((resolve) => ssh.on("exit", resolve));
+    try {
+      yield* ssh.stdout;
+      const code = await exited;
+      if (code !== 0)
+        throw new Error(code === SSH_FAILURE_EXIT_CODE ? `lost the connection to ${name}` : `it failed on ${name}`);
+    } finally {
+      ssh.kill();
+    }
+  }
+
+  /**
+   * Forwards a loopback port to an address through the named server, until the connection fails or a signal arrives.
+   * Passes ssh's errors on.
+   */
+  async forwardPort(
+    name: string,
+    localPort: number,
+    { address, port }: { address: string; port: number },
+    onListening: () => void,
+  ): Promise<void> {
+    // A shared connection would keep the port open. Only at the level INFO does ssh say why it cannot reach the address.
+    const options = ["ControlPath=none", "ExitOnForwardFailure=yes", "LogLevel=INFO"].flatMap((each) => ["-o", each]);
+    const forward = ["-L", `127.0.0.1:${localPort}:[${address}]:${port}`];
+    // The command starts once ssh listens, and ends with this process, even if that is killed.
+    const args = [...options, ...forward, ...this.sshArguments(name), "echo; cat"];
+    const ssh = spawn("ssh", args, { stdio: ["pipe", "pipe", "inherit"], signal: interruptSignal });
+    ssh.stdout.once("data", onListening);
+    await once(ssh, "exit").finally(() => interruptSignal.throwIfAborted());
   }
 
   /** Opens a TCP connection to an address, tunneled through the named server. */

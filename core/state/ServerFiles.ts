@@ -1,7 +1,7 @@
 import { splitConfigLines } from "../base/configLine";
 import { type HaproxySection, parseHaproxy } from "../base/parseHaproxy";
 import { parseKeepalived } from "../base/parseKeepalived";
-import type { Bind } from "../plan/haproxy";
+import { type Bind, DATABASE_FRONTEND } from "../plan/haproxy";
 import type { VirtualAddress } from "../plan/vrrp";
 import type { DatabaseTlsLevel } from "../tiers/database/tls";
 import { NFS_EXPORT_FILE, SHARED_MOUNT_UNIT_FILE } from "../tiers/app/render/sharedFolders";
@@ -173,6 +173,13 @@ export class ServerFiles {
           hasUnicastTtl: find("unicast_ttl") !== undefined,
         };
       });
+  }
+
+  /** Where a load balancer accepts the connections for the database's writer. */
+  get databaseListener(): Bind | undefined {
+    const pattern = new RegExp(`^frontend ${DATABASE_FRONTEND}\\n(?: .*\\n)*? +bind (\\S+):(\\d+)`, "gm");
+    const [address, port] = this.match(HAPROXY_CONFIG_PATH, pattern)[0] ?? [];
+    return toEndpoint(address, port);
   }
 
   /** The TLS level of a database node or a witness. */

@@ -35,9 +35,10 @@
 #                verifies the backup, and ends the lockout. Exit code 3: it failed before changing any data.
 #                Exit code 4: it failed, and put the previous data back
 #   import COMMAND…        the server side of `ha-cluster import`, on database servers; see import.sh
+#   export live|ID [TABLE…]   the server side of `ha-cluster export`, on database servers; see export.sh
 #
-# With --engine, the commands part, import, upgrade, shut, disconnect, open, resume and stop-archiving also work in a
-# stack without backups.
+# With --engine, the commands part, import, export, upgrade, shut, disconnect, open, resume and stop-archiving also work
+# in a stack without backups.
 #
 # A store is treated as one database with the store's name, and so is the shared storage. backup-ENGINE.sh defines the
 # following, mostly by sourcing backup-sql.sh or backup-store.sh:
@@ -286,6 +287,10 @@ case "${1-} $#" in
     "$@"
     ;;
 'upgrade '*) call_backup_hook "$@" ;;
+'export '*)
+    shift
+    export_database "$@"
+    ;;
 'physical '*)
     shift
     run_physical_command "$@"

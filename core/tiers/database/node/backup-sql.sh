@@ -21,6 +21,7 @@ VERIFIED_MESSAGE='every table matches the backup'
 # shellcheck source=/dev/null
 . "$HERE"/logs-"$ENGINE".sh
 . "$HERE/import.sh"
+. "$HERE/export.sh"
 # shellcheck source=/dev/null
 . "$HERE"/physical-"$ENGINE".sh
 

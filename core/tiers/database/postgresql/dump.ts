@@ -1,3 +1,4 @@
+import { readShellConstant } from "../../../base/shell";
 import {
   filterCodeTokens,
   DumpAdapter,
@@ -23,6 +24,9 @@ export const POSTGRESQL_DUMP: DumpFormat = {
   },
   createAdapter: () => new PostgresqlDumpAdapter(),
 };
+
+/** Starts the comment in which `ha-cluster export` states the database's locale. */
+const LOCALE_HEADER = readShellConstant("core/tiers/database/postgresql/node/backup-postgresql.sh", "PG_LOCALE_HEADER");
 
 const WHITESPACE_PATTERN = /[ \t\r\n]+/y;
 const SQL_WORD_PATTERN = /[\w\x80-\xff][\w$\x80-\xff]*/y;
@@ -102,6 +106,7 @@ class PostgresqlDumpAdapter extends DumpAdapter {
   protected override readComment(comment: string): void {
     super.readComment(comment);
     if (/^-- PostgreSQL database (cluster )?dump complete/.test(comment)) this.hasEndMarker = true;
+    if (comment.startsWith(LOCALE_HEADER)) this.locale ??= comment.slice(LOCALE_HEADER.length).trim();
   }
 
   protected override isInsideCopyData(): boolean {

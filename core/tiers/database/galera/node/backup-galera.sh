@@ -48,11 +48,18 @@ galera_dataset_id() {
 # galera_wait_for_replication: waits until this node has applied every write that any node has acknowledged.
 galera_wait_for_replication() { galera_admin_query 'SET SESSION wsrep_sync_wait = 1; SELECT 1 FROM mysql.db LIMIT 1' >/dev/null; }
 
-galera_dump() {
+galera_prepare_dump() {
     [ -n "$IN_SCRATCH" ] || galera_wait_for_replication || return 1
     EVENT_STATES=$([ -n "$IN_SCRATCH" ] || galera_list_event_states | grep -xE '[0-9a-f]+=(EN|DIS)ABLED' | xargs)
-    galera_list_dump_warnings "$1" >"$DUMP_WARNINGS" || return 1
-    ! galera_dump_objects "$1" 2>"$WORK/mariadb-dump" || return 0
+    galera_list_dump_warnings "$1" >"$DUMP_WARNINGS"
+}
+
+galera_dump() {
+    galera_prepare_dump "$1" || return 1
+    galera_dump_objects "$1" 2>"$WORK/mariadb-dump" || galera_report_dump_failure
+}
+
+galera_report_dump_failure() {
     # Concurrent DDL drops a table (error 1146), aborts the dump's transaction (1213, 1317, 2013) or rebuilds a table (1412).
     ! grep -qwE '1146|1213|1317|2013|1412' "$WORK/mariadb-dump" || : >"$DUMP_RETRY_MARKER"
     cat "$WORK/mariadb-dump" >&2
@@ -74,12 +81,16 @@ galera_dump_objects() {
 ha_cluster_drill
 $broken_views
 END
-    galera_admin_query "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
-        FROM information_schema.schemata WHERE schema_name = '$database'" && galera_dump_definers "$database" &&
+    galera_dump_database_collation "$database" && galera_dump_definers "$database" &&
         galera_dump_with_long_timeout "$@" --routines --skip-triggers --hex-blob --skip-add-locks --skip-disable-keys --no-autocommit=0 "$database" &&
         echo "$TRIGGERS_SECTION_MARKER" &&
         run_mariadb_client mariadb-dump "$@" --no-data --no-create-info --triggers --events "$database" </dev/null >"$WORK/triggers" &&
         galera_apply_event_states "$database" <"$WORK/triggers"
+}
+
+galera_dump_database_collation() {
+    galera_admin_query "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
+        FROM information_schema.schemata WHERE schema_name = '$1'"
 }
 
 # galera_apply_event_states DB: filter that gives each dumped event its status from EVENT_STATES. A node dumps every

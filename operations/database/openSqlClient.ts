@@ -1,0 +1,42 @@
+import { pipeline } from "node:stream";
+import { isatty } from "node:tty";
+import { createGzip } from "node:zlib";
+import { awaitUnlessInterrupted } from "../../clients/interruption";
+import type { DeployedCluster } from "../../clients/pulumi/deployed";
+import { withSshAgent } from "../../clients/ssh/withSshAgent";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
+import { quoteForShell } from "../../core/base/shell";
+import { requireNodeWithRole } from "../backup/nodes";
+import { findDatabaseServers } from "./findDatabaseServers";
+
+export interface SqlLogin {
+  database: string;
+  user?: string;
+  admin?: boolean;
+}
+
+/** Runs the database's own client on the writer, with this process's input and output. Returns its exit code. */
+export function openSqlClient(
+  { machines, sshAccess }: DeployedCluster,
+  { database, user, admin }: SqlLogin,
+  clientArgs: readonly string[],
+): Promise<number> {
+  return withSshAgent(sshAccess, async (ssh) => {
+    const { engine, nodes } = await awaitUnlessInterrupted(findDatabaseServers(ssh, machines));
+    const { name } = requireNodeWithRole("writer", nodes);
+    const account = admin ? "admin" : user === undefined ? "default" : `user=${user}`;
+    const script = isatty(0) ? undefined : pipeline(process.stdin, createGzip({ level: 1 }), () => undefined);
+    const args = [engine, database, account, script ? "script" : "terminal", ...clientArgs];
+    const command = [
+      // sudo logs its arguments, but not the environment.
+      `export SQL_ARGUMENTS=${quoteForShell(args.map(quoteForShell).join(" "))};`,
+      `exec sudo -n -E sh -c 'eval "exec ${SERVER_SCRIPTS_DIR}/sql.sh $SQL_ARGUMENTS"'`,
+    ];
+    try {
+      // A remote terminal would merge stderr into stdout, and alter redirected data.
+      return await ssh.runOnTerminal(name, command, [0, 1, 2].every(isatty), script);
+    } finally {
+      if (script) process.stdin.destroy();
+    }
+  });
+}

@@ -1,0 +1,280 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { until } from "../../../clients/poll";
+import { quoteForShell } from "../../../core/base/shell";
+import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
+import { parseBackupId, passwordOf } from "../backups/backupSite";
+import { assertDone } from "../harness/databases";
+import { Site } from "../harness/site";
+import { SOURCES } from "../imports/sources";
+import { ACCESS_FIXTURES } from "./fixtures";
+import { OperatorSite } from "./operatorSite";
+
+const [EXPORT, IMPORT, SQL] = ["export", "import --replace --yes", "sql"].map(
+  (words) => `ha-cluster ${words} --stack dev`,
+) as [string, string, string];
+
+/** Runs the real `export` and `sql` against three nodes. The stack has no backups until the last tests. */
+export function accessCases(engine: string): void {
+  const fixture = ACCESS_FIXTURES[engine]!;
+  const { endMarker, start: startPlainServer } = SOURCES[engine]!;
+  let site: Site;
+  let operator: OperatorSite;
+  let rows: string;
+
+  const output = async (commandLine: string, input?: string) =>
+    assertDone(await operator.shell(commandLine, input)).stdout.trim();
+  const runScript = (statements: string, options = "") =>
+    output(`${SQL} ${options} -- ${fixture.bareOutput}`, statements);
+  const queryPlainServer = async (statements: string) =>
+    assertDone(await operator.backupHost.run(fixture.plainClient, statements)).stdout.trim();
+  const queryCopy = (statements: string) => operator.queryAs("author", "staging", statements);
+  const findNode = async (role: "writer" | "taker") => requireNodeWithRole(role, (await operator.findTarget()).nodes);
+
+  async function loadIntoPlainServer(file: string): Promise<void> {
+    await operator.backupHost.output(fixture.resetPlainDatabase);
+    await operator.backupHost.output(`gzip -dcf /dumps/${file} | (${fixture.plainClient})`);
+  }
+
+  async function assertFails(commandLine: string, message: RegExp, input?: string): Promise<void> {
+    const { code, stderr } = await operator.shell(commandLine, input);
+    assert.match(stderr, message);
+    assert.notEqual(code, 0);
+  }
+
+  async function waitForDumpProcess(isRunning: boolean): Promise<void> {
+    const server = operator.machine(await findNode("taker"));
+    const find = () =>
+      server.run(isRunning ? `pgrep -x ${operator.dialect.dumpProcess}` : "ls -d /run/ha-cluster-export.*");
+    await until(`the dump to ${isRunning ? "start" : "end"}`, find, ({ code }) => (code === 0) === isRunning, {
+      seconds: 90,
+    });
+  }
+
+  before(async () => {
+    site = Site.open();
+    operator = new OperatorSite(site, engine);
+    operator.configureUsers(["staging"], { author: { writes: ["staging"] }, reports: { reads: ["app"] } });
+    if (engine === "galera") operator.cluster.keys = { ...operator.cluster.keys, tls: "used" };
+    await operator.build();
+    await operator.backupHost.output(startPlainServer);
+    assert.equal(await operator.query(`${operator.dialect.schema}\n${fixture.schema}`), "");
+    rows = await operator.query(operator.dialect.selectAll);
+    assert.match(rows, /Zoë 🙂/);
+  });
+  after(() => site.close());
+
+  test("a dump is private, comes from a replica, and loads into a plain server", async () => {
+    const { stderr } = assertDone(await operator.shell(`umask 0 && ${EXPORT} app.sql`));
+    const replica = operator.cluster.servers.indexOf(operator.machine(await findNode("taker")));
+    assert.notEqual(replica, await operator.cluster.waitForWriter());
+    assert.match(stderr, new RegExp(`from ${operator.cluster.plan.database!.nodes[replica]!.hostname}`));
+    if (engine === "galera") assert.match(stderr, /^WARNING: .* invalid views: broken$/m);
+    assert.equal(await output("stat -c '%a %n' *"), "600 app.sql");
+    assert.equal(await output(`grep -ac -- '^${endMarker}' app.sql`), "1");
+    await loadIntoPlainServer("app.sql");
+    assert.equal(await queryPlainServer(operator.dialect.selectAll), rows);
+    assert.equal(await queryPlainServer(fixture.usage[0]), fixture.usage[1]);
+  });
+
+  test("`import` loads a compressed dump into a database with another name", async () => {
+    const printed = await output(
+      `${EXPORT} app.sql.gz && gzip -t app.sql.gz && ${IMPORT} --database staging app.sql.gz`,
+    );
+    assert.doesNotMatch(printed, /locale|skipped|--routines/);
+    assert.equal(await queryCopy(operator.dialect.selectAll), rows);
+    assert.equal(await queryCopy(fixture.usage[0]), fixture.usage[1]);
+  });
+
+  test("--table selects tables by their literal names", async () => {
+    const { stderr } = assertDone(await operator.shell(`${EXPORT} ${fixture.tables} - >tables.sql`));
+    assert.doesNotMatch(stderr, /already has/);
+    const expected = await operator.query(fixture.tableRows);
+    await loadIntoPlainServer("tables.sql");
+    assert.equal(await queryPlainServer(fixture.tableRows), expected);
+    await output(`${IMPORT} --database staging tables.sql`);
+    assert.equal(await queryCopy(fixture.tableRows), expected);
+    assert.match(await queryCopy("SELECT * FROM orders"), /orders.* (does not|doesn't) exist/);
+  });
+
+  if (engine === "postgresql") {
+    test("--table names the objects that its tables need", async () => {
+      const { stderr } = assertDone(await operator.shell(`${EXPORT} --table 'line items' --table computed - | wc`));
+      assert.match(stderr, /^WARNING: .* already has function public.quadrupled\(integer\), table public.orders$/m);
+    });
+
+    test("a copy keeps the locale, and only --writer exports an unlogged table", async () => {
+      await operator.import(
+        `CREATE DATABASE shop LOCALE_PROVIDER = icu ICU_LOCALE = 'sv';
+CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('apple');\n${endMarker}\n`,
+        {},
+        "staging",
+      );
+      const { stderr } = assertDone(await operator.shell(`${EXPORT} --database staging names.sql`));
+      assert.match(stderr, /^WARNING: table names is not replicated/m);
+      await output(`${EXPORT} --database staging --writer names.sql && ${IMPORT} --database staging names.sql`);
+      assert.equal(await queryCopy("SELECT * FROM names ORDER BY 1"), "apple\nZoe");
+    });
+  }
+
+  test("a failed export keeps the previous file", async () => {
+    await output("rm * && echo previous >kept.sql");
+    await assertFails(`${EXPORT} kept.sql --table Orders`, /Orders[^]*kept.sql was not written/);
+    await assertFails(`${EXPORT} kept.sql --database missing`, /Database missing does not exist/);
+    await assertFails(`${EXPORT} kept.sql --from 0123abcd`, /no backups/);
+    assert.equal(await output("grep -r ."), "kept.sql:previous");
+  });
+
+  test("export and import move 512 MiB with equal checksums in 320 MiB of memory", async () => {
+    assert.equal(await operator.query(fixture.createBigTable), "");
+    assert.notEqual((await operator.shellWithMemoryLimit(320, "head -c 512M /dev/zero | tail | wc")).code, 0);
+    const commands = `${EXPORT} --table big - | gzip -1 >big.sql.gz && ${IMPORT} --database staging big.sql.gz`;
+    assertDone(await operator.shellWithMemoryLimit(320, commands));
+    const checksum = await operator.query(fixture.bigChecksum);
+    assert.match(checksum, /^8192\b/);
+    assert.equal(await queryCopy(fixture.bigChecksum), checksum);
+  });
+
+  // The dump of `big` fills all buffers long before it reaches the tables that follow it.
+  const startStalledExport = () =>
+    operator.start(
+      `exec 3<&0; ${EXPORT} - | { head -c 1M; echo stalled >&2; read -r _ <&3; cat; } | tail -c 40M >end.sql`,
+    );
+
+  test("writes go on during a stalled export, which does not see them", async () => {
+    const stalled = startStalledExport();
+    await stalled.waitFor(/stalled/);
+    assert.equal(await operator.query("INSERT INTO orders (words) VALUES ('too late')"), "");
+    stalled.closeInput();
+    await stalled.ends("ok");
+    assert.equal(await output("grep -aoE 'too late|twice' end.sql | uniq"), "twice");
+    assert.equal(await operator.query("DELETE FROM orders WHERE words = 'too late'"), "");
+  });
+
+  test("output that a restore has overtaken lacks the closing comment", async () => {
+    const [stalled, writer] = [startStalledExport(), await findNode("writer")];
+    await stalled.waitFor(/stalled/);
+    await runBackupCommand(writer, "shut");
+    stalled.closeInput();
+    const printed = await stalled.ends("failed").finally(() => runBackupCommand(writer, "open"));
+    assert.match(printed, /a restore or import is running[^]*output is incomplete/);
+    assert.equal(await output(`grep -aoE -- 'twice|^${endMarker}' end.sql | uniq`), "twice");
+  });
+
+  test("Ctrl-C and a closed pipe end the dump on the server, and leave no file", async () => {
+    await output("rm *");
+    const interrupted = operator.start(`exec ${EXPORT} app.sql`);
+    await interrupted.waitFor(/Exporting/);
+    await waitForDumpProcess(true);
+    interrupted.signal("SIGINT");
+    assert.match(await interrupted.ends("failed"), /interrupted/);
+    await waitForDumpProcess(false);
+    assert.equal(await output("ls"), "");
+    await assertFails(`${EXPORT} - | head -n 1`, /output is incomplete/);
+    await waitForDumpProcess(false);
+  });
+
+  test("`sql` runs a script on the writer, as the account that the options select", async () => {
+    assert.equal(await operator.query("DROP TABLE big"), "");
+    assert.equal(await queryCopy("DROP TABLE big"), "");
+    const writer = operator.cluster.address(await operator.cluster.waitForWriter());
+    const script = `${fixture.currentUser}\n${fixture.serverAddress}\nCREATE TABLE notes (note VARCHAR(9) PRIMARY KEY); INSERT INTO notes VALUES ('Zoë 🙂');`;
+    assert.equal(await runScript(script), `app\n${writer}`);
+    assert.equal(
+      await operator.query("SELECT note, char_length(note) FROM notes"),
+      engine === "galera" ? "Zoë 🙂\t5" : "Zoë 🙂|5",
+    );
+    assert.equal(await runScript(fixture.currentUser, "--admin"), fixture.superuser);
+    assert.match(await runScript(fixture.currentUser, "--database staging"), /^(author|staging_owner)$/);
+    await assertFails(`${SQL} --user reports`, /denied/, "DELETE FROM notes;");
+    await assertFails(`${SQL} --user nobody`, /User nobody is not in `database.users`/);
+    await assertFails(SQL, /missing/, "SELECT * FROM missing;\nDELETE FROM notes;");
+    assert.equal(await operator.query("SELECT COUNT(*) FROM notes"), "1");
+  });
+
+  test("a script that is cut off does not run its unfinished statement", async () => {
+    const writer = operator.machine(await findNode("writer"));
+    // Random comments push the unfinished statement through the buffers of gzip.
+    const script = `echo "INSERT INTO notes VALUES ('started');"; echo 'DELETE FROM notes'; head -c 2M /dev/urandom | base64 | sed 's/^/-- /'; echo sent >&2; cat`;
+    const session = operator.start(`{ ${script}; } | ${SQL}`);
+    await session.waitFor(/sent/);
+    await until(
+      "the script to start",
+      () => operator.query("SELECT COUNT(*) FROM notes"),
+      (count) => count === "2",
+      { seconds: 60 },
+    );
+    session.signal("SIGINT");
+    await session.ends("failed");
+    await until(
+      "the client to end",
+      () => writer.run("pgrep -f -- '--d(atabase|bname).app'"),
+      ({ code }) => code === 1,
+      { seconds: 60 },
+    );
+    assert.equal(await operator.query("SELECT COUNT(*) FROM notes"), "2");
+  });
+
+  test("`sql` is interactive on a terminal, and survives an error", async () => {
+    const typed = "SELECT * FROM missing;\nSELECT 6 * 7 AS answer;\n\\q\n";
+    const waitForPrompt = "for _ in {1..450}; do grep -qsE 'app(\\]|=)>' screen && break; sleep 0.2; done";
+    const screen = await output(
+      `TERM=xterm timeout 90 script -qefc 'stty rows 50 cols 120; ${SQL}' screen < <(${waitForPrompt}; printf %s ${quoteForShell(typed)})`,
+    );
+    assert.match(screen, /ERROR[^]*answer[^]* 42\b/);
+  });
+
+  test("the tunnel needs a password, listens only on loopback, and avoids a dead load balancer", async (t) => {
+    await operator.saveState(true);
+    const tunnel = operator.start(`exec ${SQL} --tunnel`);
+    t.after(() => tunnel.signal("SIGKILL"));
+    await tunnel.waitFor(/Cannot connect to \S+-lb-dc1[^]*Press Ctrl-C/);
+    const logIn = (user: string, password: string) =>
+      operator.backupHost.run(fixture.tunnelClient(user, password), "SELECT COUNT(*) FROM notes;");
+    assert.equal(assertDone(await logIn("reports", passwordOf("reports"))).stdout, "2\n");
+    for (const user of ["reports", fixture.superuser])
+      for (const password of ["", "wrong"]) assert.match((await logIn(user, password)).stderr, fixture.loginError);
+    const listListeners = () => output(`ss -Hltn 'sport = ${fixture.tunnelPort}' | awk '{ print $4 }'`);
+    assert.equal(await listListeners(), `127.0.0.1:${fixture.tunnelPort}`);
+    await assertFails(`${SQL} --tunnel`, /already in use[^]*--port/);
+    tunnel.signal("SIGTERM");
+    await tunnel.ends("failed");
+    assert.equal(await listListeners(), "");
+    await operator.saveState();
+  });
+
+  for (const method of ["dump", "physical"])
+    test(`--from exports the data of a ${method} backup`, async () => {
+      await operator.configureBackup({ method, logDays: 0 });
+      assertDone(await operator.push());
+      await operator.waitUntilServing();
+      await operator.saveState();
+      const id = parseBackupId(await runBackupCommand(await findNode("taker"), "now"));
+      assert.equal(await operator.query("UPDATE orders SET price = price + 1"), "");
+      await output(`${EXPORT} --from ${id} backup.sql.gz`);
+      await loadIntoPlainServer("backup.sql.gz");
+      assert.equal(await queryPlainServer(operator.dialect.selectAll), rows);
+      assert.equal(await queryPlainServer(fixture.usage[0]), fixture.usage[1]);
+      await output(`${EXPORT} --from ${id} ${fixture.tables} tables.sql`);
+      await loadIntoPlainServer("tables.sql");
+      assert.equal(await queryPlainServer(fixture.tableRows), await operator.query(fixture.tableRows));
+      await assertFails(`${EXPORT} --from ${id} --database missing -`, /no database missing|not missing/);
+      assert.equal(await operator.query("UPDATE orders SET price = price - 1"), "");
+    });
+
+  test("both commands and the tunnel work when the database requires TLS", async (t) => {
+    operator.cluster.keys = { ...operator.cluster.keys, tls: "required" };
+    assertDone(await operator.push());
+    await operator.saveState();
+    assert.equal(await runScript("SELECT COUNT(*) FROM notes;"), "2");
+    assert.match(await output(`${EXPORT} --table notes -`), /started/);
+    const tunnel = operator.start(`exec ${SQL} --tunnel`);
+    t.after(() => tunnel.signal("SIGTERM"));
+    await tunnel.waitFor(/requires TLS/);
+    const client = fixture.tunnelClient("reports", passwordOf("reports"));
+    const logIn = (command: string) => operator.backupHost.run(command, "SELECT COUNT(*) FROM notes;");
+    assert.equal(assertDone(await logIn(client)).stdout, "2\n");
+    const withoutTls = await logIn(engine === "galera" ? `${client} --skip-ssl` : `PGSSLMODE=disable ${client}`);
+    assert.match(withoutTls.stderr, /insecure transport|Access denied|no encryption/);
+  });
+}

@@ -1,0 +1,3 @@
+import { accessCases } from "./cases";
+
+accessCases("galera");
