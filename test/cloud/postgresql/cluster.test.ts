@@ -1,5 +1,9 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { after, describe, test } from "node:test";
+import { exec } from "../../../clients/exec";
+import { ROOT } from "../../../clients/lab/paths";
+import { startProcess } from "../../support/startProcess";
 import { appShellIn } from "../harness/application";
 import { Fleet } from "../../../clients/ssh/fleet";
 import { checkClusterHealth } from "../../../operations/drill/health";
@@ -33,6 +37,25 @@ describe("a cluster with PostgreSQL", () => {
     t.after(() => fleet.close());
     assert.deepEqual((await checkClusterHealth(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
     await up("--expect-no-changes");
+  });
+
+  test("`sql` and `export` reach the data, and the tunnel needs a password", async (t) => {
+    await runOnStack("sql", "--", "-c", "CREATE TABLE notes AS SELECT 'from the operator' AS note");
+    assert.match(await runOnStack("export", "--table", "notes", "-"), /^from the operator$/m);
+    const stack = await opened();
+    const args = ["sql", "--tunnel", "--stack", stack.options.name];
+    const tunnel = startProcess(join(ROOT, "cli/bin.js"), args, { env: stack.env });
+    t.after(() => tunnel.signal("SIGTERM"));
+    await tunnel.waitFor(/Press Ctrl-C/);
+    const logIn = (user: string, password: string) =>
+      exec("psql", ["-XAtw", `postgresql://${user}@127.0.0.1:15432/app`, "-c", "TABLE notes"], {
+        env: { ...process.env, PGPASSWORD: password },
+      });
+    const account = await runOnStack("exec", "--", "printenv", "DATABASE_USER", "DATABASE_PASSWORD");
+    const [user, password] = account.split("\n") as [string, string];
+    assert.equal((await logIn(user, password)).stdout, "from the operator\n");
+    assert.match((await logIn(user, "wrong")).stderr, /password authentication failed/);
+    assert.match((await logIn("postgres", "")).stderr, /pg_hba.conf rejects/);
   });
 
   test("in a drill, writes resume while the writer is partitioned, and none is lost", async (t) =>

@@ -29,6 +29,7 @@ export const ACCESS_FIXTURES: Record<string, AccessFixture> = {
   galera: {
     schema: `CREATE TRIGGER shouts BEFORE INSERT ON none FOR EACH ROW SET NEW.id = doubled(NEW.id);
 CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO DELETE FROM none;
+CREATE SEQUENCE numbers NOCACHE; CREATE TABLE tickets (id INT PRIMARY KEY DEFAULT NEXTVAL(numbers));
 CREATE TABLE gone (id INT PRIMARY KEY); CREATE VIEW broken AS SELECT * FROM gone; DROP TABLE gone;
 CREATE TABLE \`it's $odd*\` (id INT PRIMARY KEY); INSERT INTO \`it's $odd*\` VALUES (7);`,
     usage: [
@@ -37,8 +38,8 @@ CREATE TABLE \`it's $odd*\` (id INT PRIMARY KEY); INSERT INTO \`it's $odd*\` VAL
     ],
     tables: String.raw`--table 'line items' --table "it's \$odd*"`,
     tableRows: "SELECT * FROM `line items` ORDER BY 1; SELECT * FROM `it's $odd*`;",
-    resetPlainDatabase: "mariadb -e 'CREATE OR REPLACE DATABASE shop'",
-    plainClient: "mariadb --default-character-set=utf8mb4 --max-allowed-packet=1G -N shop",
+    resetPlainDatabase: "mariadb -e 'SET GLOBAL max_allowed_packet = 1 << 30; CREATE OR REPLACE DATABASE shop'",
+    plainClient: "mariadb --default-character-set=utf8mb4 --max-allowed-packet=1G --skip-print-query-on-error -N shop",
     createBigTable: `CREATE TABLE big (id INT PRIMARY KEY, body MEDIUMTEXT COMPRESSED);
 INSERT INTO big SELECT seq, REPEAT(MD5(seq), 2048) FROM seq_1_to_8192;`,
     bigChecksum: "SELECT COUNT(*), SUM(CRC32(body)) FROM big;",

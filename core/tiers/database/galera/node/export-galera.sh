@@ -15,12 +15,15 @@ galera_export_dump() {
         galera_dump_database_collation "$DATABASE" || return 1
     fi
     { galera_dump_with_long_timeout --single-transaction --hex-blob --skip-add-locks --skip-disable-keys --no-autocommit=0 "$@" 2>"$WORK/mariadb-dump" && : >"$WORK/complete"; } |
-        galera_apply_event_states "$DATABASE" | remove_definers && [ -e "$WORK/complete" ] && return
+        galera_apply_event_states "$DATABASE" | remove_cluster_names && [ -e "$WORK/complete" ] && return
     galera_report_dump_failure
 }
 
-# Filter that makes the account that loads the dump the definer. A view or trigger fails if its definer does not exist.
-remove_definers() {
+# Filter that removes the names that another server may lack: the definers, whose place the loading account takes, and
+# the database's name where mariadb-dump adds it.
+remove_cluster_names() {
     # shellcheck disable=SC2016 # the backticks quote MariaDB identifiers
-    perl -pe 's{^(CREATE|/\*!50013|/\*!\d+ CREATE\*/ /\*!\d+) DEFINER=(?:`[^`]*`)+(?:@(?:`[^`]*`)+)?}{$1}'
+    perl -spe 's{^(CREATE|/\*!50013|/\*!\d+ CREATE\*/ /\*!\d+) DEFINER=(?:`[^`]*`)+(?:@(?:`[^`]*`)+)?}{$1};
+        s{^ALTER DATABASE \K`$database` (?=CHARACTER SET )}{};
+        s{^  `.* DEFAULT \(?nextval\(\K`$database`\.}{}' -- -database="$DATABASE"
 }
