@@ -1,7 +1,7 @@
-import { pipeline } from "node:stream";
+import { addAbortSignal, pipeline, type Readable } from "node:stream";
 import { isatty } from "node:tty";
 import { createGzip } from "node:zlib";
-import { awaitUnlessInterrupted } from "../../clients/interruption";
+import { awaitUnlessInterrupted, interruptSignal } from "../../clients/interruption";
 import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import { withSshAgent } from "../../clients/ssh/withSshAgent";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
@@ -25,7 +25,7 @@ export function openSqlClient(
     const { engine, nodes } = await awaitUnlessInterrupted(findDatabaseServers(ssh, machines));
     const { name } = requireNodeWithRole("writer", nodes);
     const account = admin ? "admin" : user === undefined ? "default" : `user=${user}`;
-    const script = isatty(0) ? undefined : pipeline(process.stdin, createGzip({ level: 1 }), () => undefined);
+    const script = isatty(0) ? undefined : compressScript();
     const args = [engine, database, account, script ? "script" : "terminal", ...clientArgs];
     const command = [
       // sudo logs its arguments, but not the environment.
@@ -39,4 +39,12 @@ export function openSqlClient(
       if (script) process.stdin.destroy();
     }
   });
+}
+
+/**
+ * The server uses gzip's trailer to recognize a complete script. Ctrl-C also ends the program that writes the script, so
+ * the trailer must not be sent after it.
+ */
+function compressScript(): Readable {
+  return pipeline(process.stdin, addAbortSignal(interruptSignal, createGzip({ level: 1 })), () => undefined);
 }

@@ -2,9 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
 import { quoteForShell } from "../../../core/base/shell";
+import { getDatabaseEngine } from "../../../core/tiers/database/engines";
 import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
+import type { StartedProcess } from "../../support/startProcess";
 import { parseBackupId, passwordOf } from "../backups/backupSite";
 import { assertDone } from "../harness/databases";
+import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 import { SOURCES } from "../imports/sources";
 import { ACCESS_FIXTURES } from "./fixtures";
@@ -18,6 +21,7 @@ const [EXPORT, IMPORT, SQL] = ["export", "import --replace --yes", "sql"].map(
 export function accessCases(engine: string): void {
   const fixture = ACCESS_FIXTURES[engine]!;
   const { endMarker, start: startPlainServer } = SOURCES[engine]!;
+  const hasTls = "tls" in getDatabaseEngine({ engine }).settingDefinitions;
   let site: Site;
   let operator: OperatorSite;
   let rows: string;
@@ -42,20 +46,35 @@ export function accessCases(engine: string): void {
     assert.notEqual(code, 0);
   }
 
-  async function waitForDumpProcess(isRunning: boolean): Promise<void> {
+  /** Starts an export, and runs `action` while the server holds the dump up after its first MiB. */
+  async function stallExport(args: string, action: (run: StartedProcess) => Promise<void>): Promise<StartedProcess> {
     const server = operator.machine(await findNode("taker"));
-    const find = () =>
-      server.run(isRunning ? `pgrep -x ${operator.dialect.dumpProcess}` : "ls -d /run/ha-cluster-export.*");
-    await until(`the dump to ${isRunning ? "start" : "end"}`, find, ({ code }) => (code === 0) === isRunning, {
-      seconds: 90,
-    });
+    const wrapper = `#!/bin/sh\n{ head -c 1M; touch /run/stalled; while [ -e /run/stalled ]; do sleep 0.2; done; cat; } | /usr/bin/gzip "$@"`;
+    assertDone(await server.run("cat >/usr/sbin/gzip && chmod +x /usr/sbin/gzip", wrapper));
+    const started = operator.start(`exec ${EXPORT} ${args}`);
+    try {
+      await waitForSuccess("the dump to stall", server, "test -e /run/stalled");
+      await action(started);
+    } finally {
+      await server.output("rm -f /run/stalled /usr/sbin/gzip");
+    }
+    return started;
+  }
+
+  function waitForSuccess(what: string, server: Machine, command: string): Promise<unknown> {
+    return until(
+      what,
+      () => server.run(command),
+      ({ code }) => code === 0,
+      { seconds: 90, intervalMs: 500 },
+    );
   }
 
   before(async () => {
     site = Site.open();
     operator = new OperatorSite(site, engine);
     operator.configureUsers(["staging"], { author: { writes: ["staging"] }, reports: { reads: ["app"] } });
-    if (engine === "galera") operator.cluster.keys = { ...operator.cluster.keys, tls: "used" };
+    if (hasTls) operator.cluster.keys = { ...operator.cluster.keys, tls: "used" };
     await operator.build();
     await operator.backupHost.output(startPlainServer);
     assert.equal(await operator.query(`${operator.dialect.schema}\n${fixture.schema}`), "");
@@ -125,58 +144,51 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
     assert.equal(await output("grep -r ."), "kept.sql:previous");
   });
 
-  test("export and import move 512 MiB with equal checksums in 320 MiB of memory", async () => {
-    assert.equal(await operator.query(fixture.createBigTable), "");
-    assert.notEqual((await operator.shellWithMemoryLimit(320, "head -c 512M /dev/zero | tail | wc")).code, 0);
-    const commands = `${EXPORT} --table big - | gzip -1 >big.sql.gz && ${IMPORT} --database staging big.sql.gz`;
-    assertDone(await operator.shellWithMemoryLimit(320, commands));
-    const checksum = await operator.query(fixture.bigChecksum);
-    assert.match(checksum, /^8192\b/);
-    assert.equal(await queryCopy(fixture.bigChecksum), checksum);
-  });
-
-  // The dump of `big` fills all buffers long before it reaches the tables that follow it.
-  const startStalledExport = () =>
-    operator.start(
-      `exec 3<&0; ${EXPORT} - | { head -c 1M; echo stalled >&2; read -r _ <&3; cat; } | tail -c 40M >end.sql`,
-    );
-
   test("writes go on during a stalled export, which does not see them", async () => {
-    const stalled = startStalledExport();
-    await stalled.waitFor(/stalled/);
-    assert.equal(await operator.query("INSERT INTO orders (words) VALUES ('too late')"), "");
-    stalled.closeInput();
+    // This table is dumped last.
+    assert.equal(
+      await operator.query(
+        "CREATE TABLE zebras (name VARCHAR(20) PRIMARY KEY); INSERT INTO zebras VALUES ('early zebra')",
+      ),
+      "",
+    );
+    const stalled = await stallExport("app.sql", async () =>
+      assert.equal(await operator.query("INSERT INTO zebras VALUES ('late zebra')"), ""),
+    );
     await stalled.ends("ok");
-    assert.equal(await output("grep -aoE 'too late|twice' end.sql | uniq"), "twice");
-    assert.equal(await operator.query("DELETE FROM orders WHERE words = 'too late'"), "");
+    assert.equal(await output("grep -aoE '(early|late) zebra' app.sql"), "early zebra");
   });
 
   test("output that a restore has overtaken lacks the closing comment", async () => {
-    const [stalled, writer] = [startStalledExport(), await findNode("writer")];
-    await stalled.waitFor(/stalled/);
-    await runBackupCommand(writer, "shut");
-    stalled.closeInput();
+    const writer = await findNode("writer");
+    const stalled = await stallExport("- >app.sql", async () => {
+      await runBackupCommand(writer, "shut");
+      await until(
+        "the lockout to replicate",
+        () => findNode("taker"),
+        ({ flags }) => flags.includes("shut"),
+        { seconds: 60 },
+      );
+    });
     const printed = await stalled.ends("failed").finally(() => runBackupCommand(writer, "open"));
     assert.match(printed, /a restore or import is running[^]*output is incomplete/);
-    assert.equal(await output(`grep -aoE -- 'twice|^${endMarker}' end.sql | uniq`), "twice");
+    assert.equal(await output(`grep -aoE -- 'twice|^${endMarker}' app.sql | uniq`), "twice");
   });
 
   test("Ctrl-C and a closed pipe end the dump on the server, and leave no file", async () => {
     await output("rm *");
-    const interrupted = operator.start(`exec ${EXPORT} app.sql`);
-    await interrupted.waitFor(/Exporting/);
-    await waitForDumpProcess(true);
-    interrupted.signal("SIGINT");
-    assert.match(await interrupted.ends("failed"), /interrupted/);
-    await waitForDumpProcess(false);
+    await stallExport("app.sql", async (started) => {
+      assert.match(await output("stat -c '%a %n' *"), /^600 app\.sql\.\w+\.partial$/);
+      started.signal("SIGINT");
+      assert.match(await started.ends("failed"), /interrupted/);
+    });
     assert.equal(await output("ls"), "");
     await assertFails(`${EXPORT} - | head -n 1`, /output is incomplete/);
-    await waitForDumpProcess(false);
+    const hasEnded = `! pgrep -x ${operator.dialect.dumpProcess} && ! ls -d /run/ha-cluster-export.*`;
+    await waitForSuccess("the dumps to end", operator.machine(await findNode("taker")), hasEnded);
   });
 
   test("`sql` runs a script on the writer, as the account that the options select", async () => {
-    assert.equal(await operator.query("DROP TABLE big"), "");
-    assert.equal(await queryCopy("DROP TABLE big"), "");
     const writer = operator.cluster.address(await operator.cluster.waitForWriter());
     const script = `${fixture.currentUser}\n${fixture.serverAddress}\nCREATE TABLE notes (note VARCHAR(9) PRIMARY KEY); INSERT INTO notes VALUES ('Zoë 🙂');`;
     assert.equal(await runScript(script), `app\n${writer}`);
@@ -206,12 +218,7 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
     );
     session.signal("SIGINT");
     await session.ends("failed");
-    await until(
-      "the client to end",
-      () => writer.run("pgrep -f -- '--d(atabase|bname).app'"),
-      ({ code }) => code === 1,
-      { seconds: 60 },
-    );
+    await waitForSuccess("the client to end", writer, "! pgrep -f -- '--d(atabase|bname).app'");
     assert.equal(await operator.query("SELECT COUNT(*) FROM notes"), "2");
   });
 
@@ -262,19 +269,30 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
       assert.equal(await operator.query("UPDATE orders SET price = price - 1"), "");
     });
 
-  test("both commands and the tunnel work when the database requires TLS", async (t) => {
-    operator.cluster.keys = { ...operator.cluster.keys, tls: "required" };
-    assertDone(await operator.push());
-    await operator.saveState();
-    assert.equal(await runScript("SELECT COUNT(*) FROM notes;"), "2");
-    assert.match(await output(`${EXPORT} --table notes -`), /started/);
-    const tunnel = operator.start(`exec ${SQL} --tunnel`);
-    t.after(() => tunnel.signal("SIGTERM"));
-    await tunnel.waitFor(/requires TLS/);
-    const client = fixture.tunnelClient("reports", passwordOf("reports"));
-    const logIn = (command: string) => operator.backupHost.run(command, "SELECT COUNT(*) FROM notes;");
-    assert.equal(assertDone(await logIn(client)).stdout, "2\n");
-    const withoutTls = await logIn(engine === "galera" ? `${client} --skip-ssl` : `PGSSLMODE=disable ${client}`);
-    assert.match(withoutTls.stderr, /insecure transport|Access denied|no encryption/);
+  test("export and import move 512 MiB with equal checksums in 320 MiB of memory", async () => {
+    assert.equal(await operator.query(fixture.createBigTable), "");
+    assert.notEqual((await operator.shellWithMemoryLimit(320, "head -c 512M /dev/zero | tail | wc")).code, 0);
+    const commands = `${EXPORT} --table big - | gzip -1 >big.sql.gz && ${IMPORT} --database staging big.sql.gz`;
+    assertDone(await operator.shellWithMemoryLimit(320, commands));
+    const checksum = await operator.query(fixture.bigChecksum);
+    assert.match(checksum, /^8192\b/);
+    assert.equal(await queryCopy(fixture.bigChecksum), checksum);
   });
+
+  if (hasTls)
+    test("both commands and the tunnel work when the database requires TLS", async (t) => {
+      operator.cluster.keys = { ...operator.cluster.keys, tls: "required" };
+      assertDone(await operator.push());
+      await operator.saveState();
+      assert.equal(await runScript("SELECT COUNT(*) FROM notes;"), "2");
+      assert.match(await output(`${EXPORT} --table notes -`), /started/);
+      const tunnel = operator.start(`exec ${SQL} --tunnel`);
+      t.after(() => tunnel.signal("SIGTERM"));
+      await tunnel.waitFor(/requires TLS/);
+      const client = fixture.tunnelClient("reports", passwordOf("reports"));
+      const logIn = (command: string) => operator.backupHost.run(command, "SELECT COUNT(*) FROM notes;");
+      assert.equal(assertDone(await logIn(client)).stdout, "2\n");
+      const withoutTls = await logIn(engine === "galera" ? `${client} --skip-ssl` : `PGSSLMODE=disable ${client}`);
+      assert.match(withoutTls.stderr, /insecure transport|Access denied|no encryption/);
+    });
 }

@@ -49,7 +49,7 @@ INSERT INTO big SELECT seq, REPEAT(MD5(seq), 2048) FROM seq_1_to_8192;`,
     superuser: "root",
     tunnelPort: 13306,
     tunnelClient: (user, password) =>
-      `MYSQL_PWD='${password}' mariadb --no-defaults -N -h 127.0.0.1 -P 13306 -u ${user} app`,
+      `MYSQL_PWD='${password}' mariadb --no-defaults --skip-ssl-verify-server-cert -N -h 127.0.0.1 -P 13306 -u ${user} app`,
     loginError: /Access denied for user/,
   },
   postgresql: {

@@ -15,13 +15,13 @@ export_database() {
     shift
     if [ "$source" = live ]; then export_prepare_live_database; else export_load_backup "$source" >&2; fi
     { call_backup_hook export_dump "$@" 2>"$WORK/errors" && : >"$WORK/exported"; } | gzip -1
+    export_require_no_restore
     if [ ! -e "$WORK/exported" ]; then
         [ ! -e "$DUMP_RETRY_MARKER" ] ||
             fail "The dump of $DATABASE on $(uname -n) was canceled, probably by a schema change: $(backup_summarize_error <"$WORK/errors")
 Run the export again when no migration is running."
         fail "Cannot dump $DATABASE on $(uname -n): $(cat "$WORK/short" "$WORK/errors" 2>/dev/null | backup_summarize_error)"
     fi
-    export_require_no_restore
     if [ -z "$IN_SCRATCH" ] && ! is_writer; then
         call_backup_hook list_dump_omissions | sed 's/.*/table & is not replicated, so only an export with --writer has its rows/' >>"$DUMP_WARNINGS"
     fi
