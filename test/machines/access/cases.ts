@@ -87,7 +87,7 @@ export function accessCases(engine: string): void {
     const { stderr } = assertDone(await operator.shell(`umask 0 && ${EXPORT} app.sql`));
     const replica = operator.cluster.servers.indexOf(operator.machine(await findNode("taker")));
     assert.notEqual(replica, await operator.cluster.waitForWriter());
-    assert.match(stderr, new RegExp(`from ${operator.cluster.plan.database!.nodes[replica]!.hostname}`));
+    assert.match(stderr, new RegExp(`from ${operator.getNode(replica).hostname}`));
     if (engine === "galera") assert.match(stderr, /^WARNING: .* invalid views: broken$/m);
     assert.equal(await output("stat -c '%a %n' *"), "600 app.sql");
     assert.equal(await output(`grep -ac -- '^${endMarker}' app.sql`), "1");

@@ -5,6 +5,7 @@ import { ROOT } from "../../../clients/lab/paths";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack";
 import type { RecordedSshConnection } from "../../../core/state/inventory";
 import { getUrnName } from "../../../core/state/resources";
+import type { DatabaseNode } from "../../../core/tiers/database/cluster";
 import { type StartedProcess, startProcess } from "../../support/startProcess";
 import { stateOf } from "../../support/state";
 import { createCgroup, removeCgroup } from "../harness/cgroup";
@@ -38,12 +39,19 @@ export class OperatorSite extends ImportSite {
     await this.backupHost.mount(`${folder}/dumps`, "/dumps");
     const proxy = await this.startSshd(cluster.balancer, cluster.planned.internal);
     this.connections.set("lb-dc2", proxy);
-    for (const [index, { id, address }] of cluster.plan.database!.nodes.entries())
-      this.connections.set(id, { ...(await this.startSshd(cluster.servers[index]!, address)), proxy });
+    for (const [index, server] of cluster.servers.entries())
+      this.connections.set(this.getNode(index).id, {
+        ...(await this.startSshd(server, cluster.address(index))),
+        proxy,
+      });
     this.environment = await buildPulumiEnvironment({ state: `${folder}/state`, passphrase: "of the tests" });
     this.environment["PATH"] = `${folder}/bin:${this.environment["PATH"]!}`;
     await this.runPulumi(["stack", "init", "dev"]);
     await this.saveState();
+  }
+
+  getNode(index: number): DatabaseNode {
+    return this.cluster.plan.database!.nodes.find(({ address }) => address === this.cluster.address(index))!;
   }
 
   /** Records the current stack file as deployed. With `hasDeadBalancer`, the first load balancer refuses SSH. */
