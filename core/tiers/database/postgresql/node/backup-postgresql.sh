@@ -10,8 +10,8 @@ set -eu
 # Touched when a standby cancels a dump. Dumps then read from the writer for a week.
 DUMP_FROM_WRITER_MARKER=$STATE/backup/from-writer
 DUMP_HOST=$NODE
-# Overrides the settings of a database or server that would abort a dump or a restore, or log its statements.
-PG_ADMIN_OPTIONS='-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0 -c default_transaction_read_only=off -c log_min_duration_statement=-1'
+# Overrides the settings of a database or server that would abort a dump or a restore.
+PG_ADMIN_OPTIONS='-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0 -c default_transaction_read_only=off'
 # Makes the text of each row, and therefore its checksum, independent of the settings of the database and server.
 PG_ROW_FORMAT_OPTIONS='-c timezone=UTC -c bytea_output=hex -c client_encoding=UTF8'
 # The first line of a dump that was written with PG_ROW_FORMAT_OPTIONS. Part of the backup format, so it must not change.
@@ -32,11 +32,13 @@ PG_OWNED_EXTENSIONS_SQL="SELECT extname FROM pg_extension JOIN pg_database ON da
 # run_postgres_client PROGRAM ARGUMENT…: runs a client as the superuser, on the live database or on the temporary
 # instance that tests a restore.
 run_postgres_client() {
-    local program host
-    program=$1 host=$DUMP_HOST
+    local program host options
+    program=$1 host=$DUMP_HOST options=$PG_ADMIN_OPTIONS
     shift
+    # Keeps dumps out of the slow query log. Only a superuser may set this, and pg_basebackup logs in as replicator.
+    [ "$program" = pg_basebackup ] || options="$options -c log_min_duration_statement=-1"
     [ -z "$IN_SCRATCH" ] || host=$SCRATCH
-    PGOPTIONS="$PG_ADMIN_OPTIONS ${PGOPTIONS-}" PGCONNECT_TIMEOUT=5 "$(pg_bin_dir)/$program" --no-password --host "$host" --username postgres "$@"
+    PGOPTIONS="$options ${PGOPTIONS-}" PGCONNECT_TIMEOUT=5 "$(pg_bin_dir)/$program" --no-password --host "$host" --username postgres "$@"
 }
 
 # postgresql_run_sql DB: runs the SQL on standard input.
