@@ -22,6 +22,12 @@ export type DumpReport = Pick<DumpAdapter, "warnings" | "recordDumpChange">;
 
 /** Just below the longest string that Node.js can hold. */
 const MAX_STATEMENT_MIB = 500;
+/** Limits the memory for a statement other than INSERT, which is split into tokens. */
+const MAX_STATEMENT_TOKENS = 500_000;
+/** The words that can begin a dump. Client commands are included, because they have their own error message. */
+const FIRST_WORD_OF_DUMP =
+  /^(SET|SELECT|CREATE|DROP|ALTER|INSERT|REPLACE|UPDATE|DELETE|TRUNCATE|COPY|USE|START|STOP|BEGIN|COMMIT|LOCK|UNLOCK|DO|CALL|WITH|GRANT|REVOKE|COMMENT|CHANGE|FLUSH|RESET|RENAME|DELIMITER|SYSTEM|SOURCE)$/i;
+const EXCERPT_LENGTH = 40;
 const BYTE_ORDER_MARK = "\xef\xbb\xbf";
 
 /**
@@ -46,6 +52,7 @@ export abstract class DumpAdapter {
   private rescanAtLength = 0;
   private sourceDatabase?: string;
   private isFromAdminer = false;
+  private hasSeenSql = false;
 
   /** Adds the next chunk of the dump. Returns the rewritten SQL of the statements parsed since the last call. */
   push(chunk: string): string {
@@ -151,6 +158,12 @@ export abstract class DumpAdapter {
         continue;
       }
       const token = { kind, text: text.slice(at, end) };
+      if (!this.hasSeenSql && isCode(token)) {
+        const excerpt = text.slice(at, at + EXCERPT_LENGTH);
+        // The next chunk may turn this token into the start of a comment.
+        if (excerpt.length < EXCERPT_LENGTH && !excerpt.includes("\n")) break;
+        this.requireSqlAtStart(token, excerpt);
+      }
       if (at === start) {
         if (kind === "comment") this.readComment(token.text);
         if (kind === "comment" || kind === "end" || token.text.trim() === "")
@@ -158,12 +171,23 @@ export abstract class DumpAdapter {
         isRows = /^(INSERT|REPLACE)$/i.test(token.text);
         if (isRows) this.hasEndMarker = false;
       }
-      tokens.push(token);
+      if (tokens.push(token) > MAX_STATEMENT_TOKENS)
+        this.throwImportError("the statement does not end. Check that the rest of the file is SQL.");
       if (kind !== "end") continue;
       this.hasEndMarker = false;
       return [end, this.rewriteStatement(tokens, normalizeStatementText(tokens))];
     }
     return [-1, ""];
+  }
+
+  /** A CSV file's first column may have the name of an SQL command, but a separator follows it. */
+  private requireSqlAtStart(first: SqlToken, excerpt: string): void {
+    this.hasSeenSql = isWord(first, FIRST_WORD_OF_DUMP) && excerpt[first.text.length] !== ",";
+    if (this.hasSeenSql) return;
+    const printable = /^[ -~]*/.exec(excerpt)![0];
+    throw new Error(
+      `The file is not an SQL dump: line ${this.line} starts with ${printable ? JSON.stringify(printable) : "binary data"}. Create a dump as in docs/import.md. To load a CSV file, use the database's own client.`,
+    );
   }
 }
 
@@ -184,8 +208,9 @@ export const keepOnlyLineBreaks = (text: string): string => text.replace(/[^\n]+
  * Returns the SQL tokens without white space, comments and the terminator. The tokens are not copied, so changing their
  * text changes the statement.
  */
-export const filterCodeTokens = (tokens: SqlToken[]): SqlToken[] =>
-  tokens.filter(({ kind }) => kind === "word" || kind === "quoted" || kind === "symbol");
+export const filterCodeTokens = (tokens: SqlToken[]): SqlToken[] => tokens.filter(isCode);
+
+const isCode = ({ kind }: SqlToken): boolean => kind === "word" || kind === "quoted" || kind === "symbol";
 
 /**
  * Formats a statement as uppercase words separated by spaces, with `?` for quoted text, so that patterns never match

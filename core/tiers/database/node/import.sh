@@ -14,7 +14,7 @@
 # import-ENGINE.sh provides ENGINE_count_schema_objects, ENGINE_import_dry_run and ENGINE_import_over_database. The SQL is untrusted: they
 # run it under an account that can write only this database, in a client whose own commands are disabled.
 # ENGINE_list_import_warnings prints one line for each problem of the imported schema, and ENGINE_import_log_kib KIB the
-# size of the transaction log that loading so much data leaves on disk.
+# size of the transaction log that loading so much data leaves on disk. A failed dry run may write a fix to WORK/advice.
 set -eu
 
 IMPORT_DIR=$STATE/import
@@ -89,7 +89,7 @@ import_dry_run() {
     restore_select_scratch_instance
     call_backup_hook start_scratch_instance >"$WORK/errors" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(summarize_import_error)"
     empty_kib=$(import_scratch_kib)
-    call_backup_hook import_dry_run 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(summarize_import_error)"
+    call_backup_hook import_dry_run 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(summarize_import_error && cat "$WORK/advice" 2>/dev/null)"
     [ "$(call_backup_hook count_schema_objects)" -gt 0 ] || fail "The dump creates no table, view or routine. Check the command that wrote it."
     import_require_log_space $(($(import_scratch_kib) - empty_kib))
     call_backup_hook list_import_warnings | sed 's/^/WARNING: /'

@@ -139,6 +139,23 @@ const REFUSED: [engine: string, dump: string, error: RegExp][] = [
 for (const [engine, dump, error] of REFUSED)
   test(`${engine} refuses ${JSON.stringify(dump)}`, () => assert.rejects(read(engine, dump), error));
 
+const NOT_DUMPS = {
+  CSV: "id,name\n1,Zoe\n",
+  "quoted CSV": '"id";"name"\n',
+  "CSV whose first column is named like a command": "comment,author\n",
+  JSON: '{"id": 1}\n',
+  "a warning of mysqldump": "mysqldump: [Warning] Using a password on the command line\n",
+  "binary data": "\0".repeat(100),
+};
+for (const engine of Object.keys(DATABASE_ENGINES)) {
+  const push = (text: string) => DATABASE_ENGINES[engine]!.dumpFormat.createAdapter("app").push(text);
+  for (const [name, text] of Object.entries(NOT_DUMPS))
+    test(`${engine} refuses ${name} in its first chunk`, () =>
+      assert.throws(() => push(`-- a comment\n${text}`), /not an SQL dump: line 2 starts with /));
+  test(`${engine} does not wait for the end of CSV rows that follow SQL`, () =>
+    assert.throws(() => push(`SET a = 1;\n${"1,Zoe\n".repeat(200_000)}`), /line 2 .*does not end/));
+}
+
 test("a gzipped dump is read, unless its trailer is missing", async () => {
   const file = gzipSync("DO 1;\n-- Dump completed on 2026-01-01");
   assert.equal(await read("galera", file), "DO 1;");

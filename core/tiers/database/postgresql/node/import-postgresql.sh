@@ -42,7 +42,18 @@ postgresql_import_extensions_sql() {
 }
 
 postgresql_import_dry_run() {
-    postgresql_load_imported_dump 'Scratch instance' && postgresql_admin_query "ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\""
+    postgresql_load_imported_dump 'Scratch instance' || { postgresql_explain_search_path_error >"$WORK/advice" && return 1; }
+    postgresql_admin_query "ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\""
+}
+
+# pg_dump empties the search path, so a function that runs during the load finds only schema-qualified names. The first
+# function in the error's context is the innermost.
+postgresql_explain_search_path_error() {
+    local name
+    grep -aqE 'ERROR: .* does not exist' "$WORK/errors" || return 0
+    name=$(sed -nE 's/^(CONTEXT: +)?(SQL function ("[^"]+")|PL\/pgSQL function ([^(]+\([^)]*\))).*/\3\4/p' "$WORK/errors" | head -n 1)
+    [ -z "$name" ] || printf '%s\n' "Function $name seems to use a name without its schema, but a dump is loaded with an empty search_path." \
+        "On the old server, run this with the schemas that the function needs, and dump again: ALTER FUNCTION $name SET search_path = public"
 }
 
 # The dump is loaded into a new database, which replaces the current one in a single transaction.
