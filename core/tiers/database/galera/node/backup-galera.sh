@@ -180,11 +180,17 @@ galera_start_scratch_instance() {
         wait_for 60 galera_admin_query "CREATE USER '$(galera_database_owner "$DEFAULT_DATABASE")'@'%'" 2>/dev/null
 }
 
-# galera_launch_scratch_instance OPTION…: ignores the live server's configuration, such as its buffer pool size.
+# galera_launch_scratch_instance OPTION…: uses database.settings, which a schema may need, except those that take the
+# live server's memory, run events, write outside SCRATCH or refuse its accounts, which have no passwords.
 # shellcheck disable=SC2120 # physical-galera.sh passes options
 galera_launch_scratch_instance() {
-    restore_launch_scratch_instance mysql /usr/sbin/mariadbd --no-defaults --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" --tmpdir="$SCRATCH" \
-        --pid-file="$SCRATCH/pid" --skip-networking --innodb-flush-log-at-trx-commit=0 --loose-character-set-collations= "$@"
+    local settings=/etc/mysql/mariadb.conf.d/63-ha-cluster-settings.cnf
+    [ -e $settings ] || settings=/dev/null
+    printf '[mysqld]\nloose_character_set_collations = ""\n' | cat - $settings >"$SCRATCH/settings.cnf" && chown mysql "$SCRATCH/settings.cnf" || return 1
+    restore_launch_scratch_instance mysql /usr/sbin/mariadbd --defaults-file="$SCRATCH/settings.cnf" --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" \
+        --tmpdir="$SCRATCH" --innodb-tmpdir="$SCRATCH" --pid-file="$SCRATCH/pid" --skip-networking --innodb-flush-log-at-trx-commit=0 \
+        --innodb-buffer-pool-size=128M --innodb-log-file-size=96M --event-scheduler=OFF --general-log=OFF --slow-query-log=OFF \
+        --loose-simple-password-check=OFF --loose-cracklib-password-check=OFF "$@"
 }
 
 # galera_list_unmanaged_writers: prints manually created MariaDB accounts that could keep writing during a restore.

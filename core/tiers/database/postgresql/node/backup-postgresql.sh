@@ -204,10 +204,18 @@ postgresql_start_scratch_instance() {
 }
 
 # postgresql_launch_scratch_instance OPTION…: starts the temporary PostgreSQL instance with additional server options.
+# It gets database.settings, which a schema may need, except those that take the live server's memory or run jobs.
 # shellcheck disable=SC2120 # logs-postgresql.sh passes options
 postgresql_launch_scratch_instance() {
-    restore_launch_scratch_instance postgres "$(pg_bin_dir)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \
-        -c shared_buffers=32MB -c max_wal_size=128MB -c dynamic_shared_memory_type=mmap "$@"
+    {
+        echo "include 'data/postgresql.conf'"
+        # With max_locks_per_transaction, this limits the number of tables that a dump can lock.
+        sed -n 's/^ *max_connections: /max_connections = /p' /etc/patroni/config.yml
+        cat /etc/ha-cluster/postgresql-settings.conf 2>/dev/null || :
+    } >"$SCRATCH/settings.conf" && chown postgres "$SCRATCH/settings.conf" || return 1
+    restore_launch_scratch_instance postgres "$(pg_bin_dir)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c "config_file=$SCRATCH/settings.conf" \
+        -c listen_addresses= -c ssl=off -c fsync=off -c archive_mode=off -c max_worker_processes=0 -c max_wal_size=128MB \
+        -c shared_buffers=32MB -c wal_buffers=-1 -c huge_pages=off -c dynamic_shared_memory_type=mmap "$@"
 }
 
 # Returns 1 on any failure, because psql's exit code 2 would make wait_for give up.
