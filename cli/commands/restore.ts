@@ -6,6 +6,7 @@ import {
   requireNodeWithRole,
   STORAGE_BACKUP_NAME,
 } from "../../operations/backup/nodes";
+import type { RecoveryTarget } from "../../operations/backup/pointInTime";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../operations/backup/restore";
 import {
   chooseBootstrapNode,
@@ -41,7 +42,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
       .option("--from <id>", "the backup to restore, from `ha-cluster backup list`; it may be another cluster's")
       .option(
         "--at <time>",
-        "restore the data as it was just before this time, such as '2026-12-27 14:05:00 UTC'; needs `backup.logDays`. With --from, uses that backup's cluster and database",
+        "restore the data as it was just before this time, such as '2026-12-27 14:05:00 UTC', which needs `backup.logDays`. `latest` restores the newest data in the repository, and needs --from if that holds several clusters' data. With --from, uses that backup's cluster and database",
       )
       .option(
         "--database <name>",
@@ -81,7 +82,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
 function validateRestoreOptions({ from, at, database, asCopy, discard, reopen }: RestoreOptions): void {
   const hasSource = (from ?? at) !== undefined;
   if (!hasSource && !reopen)
-    throw new UsageError("give --from ID or --at TIME. List the backups with: ha-cluster backup list");
+    throw new UsageError("give --from ID, --at TIME or --at latest. List the backups with: ha-cluster backup list");
   if (reopen && (hasSource || asCopy || discard))
     throw new UsageError("--reopen cannot be used with --from, --at, --as-copy or --discard");
   if (asCopy && discard) throw new UsageError("--as-copy keeps the current data, so it cannot be used with --discard");
@@ -89,7 +90,8 @@ function validateRestoreOptions({ from, at, database, asCopy, discard, reopen }:
     throw new UsageError(`--database ${database}: a database name has only letters, digits and underscores`);
 }
 
-function parseRestoreTimeOption(text: string): number {
+function parseRestoreTimeOption(text: string): RecoveryTarget {
+  if (text === "latest") return text;
   try {
     return parseRecoveryTime(text, console.log);
   } catch (error) {
@@ -97,8 +99,7 @@ function parseRestoreTimeOption(text: string): number {
   }
 }
 
-/** @param time the value of `--at`, in seconds since 1970 */
-async function restoreBackup(servers: BackupServers, options: RestoreOptions, time?: number): Promise<number> {
+async function restoreBackup(servers: BackupServers, options: RestoreOptions, time?: RecoveryTarget): Promise<number> {
   const { skipTestRestore = false, discard = false } = options;
   const snapshot = await awaitUnlessInterrupted(
     selectRestoreSource(servers.databaseNodes, servers.engine, { ...options, time }, console.log),

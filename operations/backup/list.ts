@@ -98,14 +98,14 @@ export const formatUtc = (time: Date): string => `${time.toISOString().slice(0, 
 export const getBackupStoreName = ({ engine }: BackupSnapshot): string | undefined =>
   Object.hasOwn(STORES, engine) || engine === STORAGE_BACKUP_NAME ? engine : undefined;
 
+export const isCreatedByRestore = ({ why }: BackupSnapshot): boolean => ["restore", "moment", "extract"].includes(why);
+
 /**
  * Selects the newest backup of each database, or of `store`, from the cluster that backed up most recently. Backups
  * created by a restore are ignored.
  */
 export function selectLatestBackups(snapshots: readonly BackupSnapshot[], store?: string): BackupSnapshot[] {
-  const candidates = snapshots.filter(
-    (each) => getBackupStoreName(each) === store && !["restore", "moment", "extract"].includes(each.why),
-  );
+  const candidates = snapshots.filter((each) => getBackupStoreName(each) === store && !isCreatedByRestore(each));
   const clusterBackups = candidates.filter(({ data }) => data === candidates.at(-1)!.data);
   const newest = clusterBackups.at(-1);
   if (newest?.isPhysical) return [newest];

@@ -90,15 +90,28 @@ export function findLogChainForTime(
   return chains.findLast(({ from, until }) => from <= targetTime && targetTime <= until);
 }
 
+/** A time in seconds since the epoch, or the end of the log. */
+export type RecoveryTarget = number | "latest";
+
+export const getRecoveryTime = (chain: TransactionLogChain, target: RecoveryTarget): number =>
+  target === "latest" ? chain.until : target;
+
+/**
+ * Formats the TIME argument of backup.sh. The log extends a fraction of a second beyond `until`, and "+" replays that
+ * too. The scripts of earlier releases ignore the "+".
+ */
+export const formatRecoveryTarget = (chain: TransactionLogChain, target: RecoveryTarget): string =>
+  target === "latest" ? `${chain.until}+` : String(target);
+
 /** Formats the log replay arguments for backup.sh: the target time, the base backup's ID and the log segment IDs. */
-export function formatLogReplayArguments(chain: TransactionLogChain, targetTime: number): string {
-  return [targetTime, chain.base, ...listLogPartsUntil(chain, targetTime)].join(" ");
+export function formatLogReplayArguments(chain: TransactionLogChain, target: RecoveryTarget): string {
+  return [formatRecoveryTarget(chain, target), chain.base, ...listLogPartsUntil(chain, target)].join(" ");
 }
 
-/** Returns the IDs of the log segments that a replay up to `targetTime` needs. */
-export function listLogPartsUntil({ parts }: TransactionLogChain, targetTime: number): string[] {
+/** Returns the IDs of the log segments that a replay up to `target` needs. */
+export function listLogPartsUntil({ parts }: TransactionLogChain, target: RecoveryTarget): string[] {
   const ids: string[] = [];
-  let number = parts.findIndex(({ until }) => until >= targetTime) + 1;
+  let number = target === "latest" ? parts.length : parts.findIndex(({ until }) => until >= target) + 1;
   while (number > 0) {
     const { id, first } = parts[number - 1]!;
     ids.unshift(id);
@@ -153,21 +166,21 @@ export async function requireLogChainForTime(
  * Creates a dump of one database as of the given time by replaying the transaction log. The running databases are not
  * changed.
  *
- * @param source the log chain, or the data set ID for {@link requireLogChainForTime}
+ * @param source the log chain, or, for a time, the data set ID for {@link requireLogChainForTime}
  * @returns the ID of the new backup
  */
 export async function createPointInTimeBackup(
   nodes: BackupNodes,
-  targetTime: number,
+  target: RecoveryTarget,
   source: TransactionLogChain | string | undefined,
   log: (text: string) => void,
 ): Promise<string> {
-  const chain = typeof source === "object" ? source : await requireLogChainForTime(nodes, targetTime, source, log);
+  const chain = typeof source === "object" ? source : await requireLogChainForTime(nodes, Number(target), source, log);
   const backupNode = chooseScratchNode(nodes);
   log(`replaying the transaction log of cluster ${chain.cluster} on ${backupNode.name}`);
   const output = await runBackupCommand(
     backupNode,
-    `moment ${chain.cluster} ${chain.data} ${formatLogReplayArguments(chain, targetTime)}`,
+    `moment ${chain.cluster} ${chain.data} ${formatLogReplayArguments(chain, target)}`,
   );
   log(output);
   return parseNewSnapshotId(output);

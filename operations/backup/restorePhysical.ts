@@ -10,13 +10,21 @@ import {
   runBackupCommandOnAll,
   scopeNodesToDatabase,
 } from "./nodes";
-import { listLogPartsUntil, parseNewSnapshotId, type TransactionLogChain, uploadLatestLogs } from "./pointInTime";
+import {
+  formatRecoveryTarget,
+  getRecoveryTime,
+  listLogPartsUntil,
+  parseNewSnapshotId,
+  type RecoveryTarget,
+  type TransactionLogChain,
+  uploadLatestLogs,
+} from "./pointInTime";
 import { areApplicationsLockedOut, isScratchDiskFull, lockOutApplications, type RestoreSettings } from "./restore";
 
-/** A physical backup, and optionally the transaction log to replay on it up to `time` (seconds since the epoch). */
+/** A physical backup, and optionally the transaction log to replay on it up to `time`. */
 export interface PhysicalRestoreSource {
   id: string;
-  replay?: { chain: TransactionLogChain; time: number };
+  replay?: { chain: TransactionLogChain; time: RecoveryTarget };
 }
 
 type Log = RestoreSettings["log"];
@@ -218,7 +226,10 @@ async function runStep(node: BackupNode, args: string, log: Log): Promise<string
 }
 
 const formatSourceArguments = ({ id, replay }: PhysicalRestoreSource): string =>
-  replay ? [id, replay.time, ...listLogPartsUntil(replay.chain, replay.time)].join(" ") : id;
+  replay
+    ? [id, formatRecoveryTarget(replay.chain, replay.time), ...listLogPartsUntil(replay.chain, replay.time)].join(" ")
+    : id;
 
+/** Never says `--at latest`, because the failed restore may itself have extended the log. */
 const formatRestoreCommand = ({ id, replay }: PhysicalRestoreSource): string =>
-  `ha-cluster restore --from ${id}${replay ? ` --at ${new Date(replay.time * 1000).toISOString().slice(0, 19)}Z` : ""}`;
+  `ha-cluster restore --from ${id}${replay ? ` --at ${new Date(getRecoveryTime(replay.chain, replay.time) * 1000).toISOString().slice(0, 19)}Z` : ""}`;

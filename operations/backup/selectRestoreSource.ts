@@ -1,20 +1,39 @@
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
-import { type BackupSnapshot, findBackupById, getBackupStoreName, listBackups } from "./list";
+import { findLatestData, requireOnlyDataSet } from "./findLatestData";
+import {
+  type BackupSnapshot,
+  fetchSnapshotsJson,
+  findBackupById,
+  formatUtc,
+  getBackupStoreName,
+  listBackups,
+  parseBackups,
+} from "./list";
 import { type BackupNodes, scopeNodesToDatabase } from "./nodes";
-import { createPointInTimeBackup, requireLogChainForTime } from "./pointInTime";
+import {
+  createPointInTimeBackup,
+  getRecoveryTime,
+  parseLogChains,
+  type RecoveryTarget,
+  requireLogChainForTime,
+  type TransactionLogChain,
+  uploadLatestLogs,
+} from "./pointInTime";
 import { extractDatabaseDump, type PhysicalRestoreSource } from "./restorePhysical";
 
 /** The options of `ha-cluster restore` that select the data. At least one of `from` and `time` is set. */
 export interface RestoreSelection {
   from?: string;
-  /** The value of `--at`, in seconds since the epoch. */
-  time?: number | undefined;
+  /** The value of `--at`. */
+  time?: RecoveryTarget | undefined;
   database?: string;
   asCopy?: boolean;
 }
 
 /** The options do not apply to the kind of backup that they select. */
 export class RestoreSelectionError extends Error {}
+
+type RestoreSource = BackupSnapshot & PhysicalRestoreSource;
 
 /**
  * Returns the backup to restore. A single database can only be restored from a dump, so this first creates that dump if
@@ -25,21 +44,51 @@ export async function selectRestoreSource(
   engine: string,
   { from, time, database, asCopy = false }: RestoreSelection,
   log: (text: string) => void,
-): Promise<BackupSnapshot & PhysicalRestoreSource> {
-  const findBackup = async (id: string) => findBackupById(id, await listBackups(nodes), engine);
-  const named = from === undefined ? undefined : await findBackup(from);
+): Promise<RestoreSource> {
+  if (time === "latest") await uploadLatestLogs(nodes, log);
+  const json = await fetchSnapshotsJson(nodes);
+  const [backups, chains] = [parseBackups(json), parseLogChains(json)];
+  const named = from === undefined ? undefined : findBackupById(from, backups, engine);
   const isDumpNamed = named !== undefined && !named.isPhysical;
-  if (isDumpNamed && database !== undefined)
+  const isStoreNamed = named !== undefined && getBackupStoreName(named) !== undefined;
+  if (isDumpNamed && database !== undefined && (time === undefined || isStoreNamed))
     throw new RestoreSelectionError(
       `--database cannot be used with --from ${named.id}, because that backup belongs to one database`,
     );
   const needsDump = isDumpNamed || asCopy || database !== undefined;
-  const scoped = scopeNodesToDatabase(database ?? named?.database ?? APP_DATABASE_NAME, nodes);
-  if (time === undefined)
-    return named?.isPhysical && needsDump ? findBackup(await extractDatabaseDump(scoped, named, log)) : named!;
-  if (named && getBackupStoreName(named))
+  const databaseName = database ?? named?.database ?? APP_DATABASE_NAME;
+  const scoped = scopeNodesToDatabase(databaseName, nodes);
+  const findNewBackup = async (id: string) => findBackupById(id, await listBackups(nodes), engine);
+  const useBackup = async (backup: BackupSnapshot): Promise<RestoreSource> =>
+    backup.isPhysical && needsDump ? findNewBackup(await extractDatabaseDump(scoped, backup, log)) : backup;
+  const useLog = async (chain: TransactionLogChain, target: RecoveryTarget): Promise<RestoreSource> =>
+    needsDump || !chain.isPhysical
+      ? findNewBackup(await createPointInTimeBackup(scoped, target, chain, log))
+      : {
+          ...(await findNewBackup(chain.base)),
+          time: new Date(getRecoveryTime(chain, target) * 1000),
+          replay: { chain, time: target },
+        };
+
+  if (time === undefined) {
+    const source = await useBackup(named!);
+    const latest = findLatestData(backups, chains, named!, databaseName);
+    if (latest?.chain && latest.time > named!.time)
+      log(
+        `The transaction log reaches further than this backup, to ${formatUtc(latest.time)}. To restore the later writes too, add: --at latest`,
+      );
+    return source;
+  }
+  if (time === "latest") {
+    const dataSet = named ?? requireOnlyDataSet(json);
+    const latest = findLatestData(backups, chains, dataSet, databaseName);
+    if (!latest)
+      throw new Error(
+        `Cluster ${dataSet.cluster} has no scheduled or manual backup of ${databaseName}. Choose an ID from \`ha-cluster backup list\`, and leave out --at.`,
+      );
+    return latest.chain ? useLog(latest.chain, time) : useBackup(findBackupById(latest.backup.id, backups, engine));
+  }
+  if (isStoreNamed)
     throw new Error(`${named.engine} does not support point-in-time recovery. Use --from without --at.`);
-  const chain = await requireLogChainForTime(nodes, time, named?.data, log);
-  if (needsDump || !chain.isPhysical) return findBackup(await createPointInTimeBackup(scoped, time, chain, log));
-  return { ...(await findBackup(chain.base)), time: new Date(time * 1000), replay: { chain, time } };
+  return useLog(await requireLogChainForTime(nodes, time, named?.data, log), time);
 }

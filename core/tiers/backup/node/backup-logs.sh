@@ -23,7 +23,8 @@
 #                          whether all log files between these positions still exist
 #   archive_logs FROM TO   prints those files as a tar archive
 #   restore_base_backup    restores the base backup on standard input into SCRATCH
-#   replay_logs TIME       replays SCRATCH/logs up to the Unix time TIME, and leaves the scratch instance running
+#   replay_logs TIME       replays SCRATCH/logs up to the Unix time TIME, and leaves the scratch instance running.
+#                          "TIME+" replays the whole log, which reaches at least that far
 set -eu
 
 # This node's chain: "FINGERPRINT@PLACE BASE FROM PART POSITION [FIRST_PART FIRST_POSITION]". FROM is the earliest time that
@@ -256,4 +257,4 @@ logs_prune_expired() {
         --keep-within "$(backup_setting LOG_DAYS)d$(backup_setting EVERY_HOURS)h"
 }
 
-logs_format_utc() { date -u -d "@$1" '+%F %T'; }
+logs_format_utc() { date -u -d "@${1%+}" '+%F %T'; }

@@ -69,9 +69,10 @@ galera_replay_logs() {
 # galera_replay_logs_from TIME FILE_NUMBER OFFSET: a transaction that is still open at the target time is rolled back.
 galera_replay_logs_from() (
     cd "$SCRATCH/logs" && "$HERE/galera-name-database.pl" ./* || exit 1
+    case $1 in *+) stop_time= ;; *) stop_time=$(logs_format_utc "$1") ;; esac
     {
         # shellcheck disable=SC2046 # splits into the log file numbers
-        TZ=UTC mariadb-binlog --no-defaults --skip-gtid-strict-mode --stop-datetime="$(logs_format_utc "$1")" --start-position="$3" \
+        TZ=UTC mariadb-binlog --no-defaults --skip-gtid-strict-mode ${stop_time:+"--stop-datetime=$stop_time"} --start-position="$3" \
             $(seq "$2" "$(printf '%s\n' * | sort -n | tail -n 1)") && : >"$WORK/read"
     } | galera_replay_sql && [ -e "$WORK/read" ]
 )

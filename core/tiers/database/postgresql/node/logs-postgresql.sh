@@ -6,6 +6,7 @@ set -eu
 . "$HERE/postgresql-slot.sh"
 
 PG_SEGMENT_BYTES=16777216
+PG_RESTORE_COMMAND="restore_command=cp $SCRATCH/logs/%f %p"
 
 pg_wal_segment_number_sql() { echo "floor(($1 - '0/1') / $PG_SEGMENT_BYTES)"; }
 
@@ -86,12 +87,24 @@ pg_find_early_drop() {
 
 postgresql_replay_logs() {
     local drop_lsn recovery_target
+    touch "$SCRATCH/data/recovery.signal" || return 1
+    case $1 in *+)
+        pg_replay_whole_log "${1%+}"
+        return
+        ;;
+    esac
     drop_lsn=$(pg_find_early_drop "$(logs_format_utc "$1")")
     recovery_target="time=$(logs_format_utc "$1")+00"
     [ -z "$drop_lsn" ] || recovery_target=lsn=$drop_lsn
-    touch "$SCRATCH/data/recovery.signal" &&
-        postgresql_recover_scratch_instance -c "restore_command=cp $SCRATCH/logs/%f %p" \
-            -c "recovery_target_$recovery_target" -c recovery_target_inclusive=off -c recovery_target_action=promote
+    postgresql_recover_scratch_instance -c "$PG_RESTORE_COMMAND" \
+        -c "recovery_target_$recovery_target" -c recovery_target_inclusive=off -c recovery_target_action=promote
+}
+
+# pg_replay_whole_log TIME: without a target, PostgreSQL takes the first unreadable record for the end of the log.
+pg_replay_whole_log() {
+    postgresql_recover_scratch_instance -c "$PG_RESTORE_COMMAND" || return 1
+    [ "$(postgresql_admin_query "SELECT pg_last_xact_replay_timestamp() >= to_timestamp($1)")" = t ] ||
+        fail "The log is unreadable before its end at $(logs_format_utc "$1") UTC. Give --at an earlier time."
 }
 
 # postgresql_recover_scratch_instance OPTION…: starts the base backup in SCRATCH/data, and waits until recovery ends.
