@@ -18,7 +18,7 @@ const BACKUP_S3_KEY_FILE = "/etc/ha-cluster/secrets/backup-s3";
 /**
  * The systemd timer and service for backups. The service checks in the restic repository whether a backup is due, so a
  * failed backup is retried, and any node can substitute for one that is down. The test restore of a data store enters
- * the network namespace of its scratch instance.
+ * the network namespace of its scratch instance. The backup service starts the repository check when that is due.
  */
 export const BACKUP_UNITS = [
   file(
@@ -43,6 +43,15 @@ Type=oneshot
 ExecStart=${SERVER_SCRIPTS_DIR}/backup.sh due
 TimeoutStartSec=20h
 ${renderSystemdSandbox({ RestrictNamespaces: "net" })}`,
+  ),
+  file(
+    "/etc/systemd/system/ha-cluster-backup-check.service",
+    `[Unit]
+Description=Check of the backup repository
+
+[Service]
+ExecStart=-${SERVER_SCRIPTS_DIR}/backup.sh check-repository
+${renderSystemdSandbox()}`,
   ),
 ];
 

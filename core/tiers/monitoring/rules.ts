@@ -315,6 +315,13 @@ const MAINTENANCE_RULES: Record<string, AlertRule> = {
     summary: `Backups of <name> fail${quoteProblem("backup", "name")}`,
     command: "ha-cluster backup now",
   },
+  BackupRepositoryDamaged: {
+    expr: `${byName("ha_cluster_backup_repository_damaged")} == 1`,
+    for: "1m",
+    severity: "critical",
+    summary: `The backup repository is damaged, so new backups may be unreadable. Its check fails${quoteProblem("repository", "name")}`,
+    command: VERIFY,
+  },
   BackupStale: {
     expr: `${byName("ha_cluster_backup_due_timestamp_seconds")} < time()`,
     for: "2h",

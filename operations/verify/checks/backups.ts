@@ -32,6 +32,7 @@ function checkDatabaseOrStoreBackups(withBackups: readonly InspectedServer[]): F
     ...withBackups.flatMap(checkNodeBackups),
     ...withBackups.flatMap(listDumpWarnings),
     ...first("shut").map(createRestoreLockoutFinding),
+    ...first("damaged").map(createDamagedRepositoryFinding),
     ...first("omits").flatMap(checkDataOmittedFromBackups),
     ...first("newest").flatMap((inspected) =>
       [...inspected.facts.backup.keys()]
@@ -116,6 +117,18 @@ function checkDataOmittedFromBackups({ machine, facts: { backup } }: InspectedSe
       hint: `${replicateTableSql}; otherwise these tables are empty in backups and after a failover`,
     },
   ];
+}
+
+function createDamagedRepositoryFinding({ machine, facts }: InspectedServer): Finding {
+  return {
+    check: "backups",
+    where: machine.name,
+    what: "repository check",
+    severity: "drift",
+    expected: "no errors",
+    found: facts.backup.get("damaged")!,
+    hint: 'even new backups may be unreadable until you repair it; see docs/backups.md, "Repair the repository"',
+  };
 }
 
 function createRestoreLockoutFinding({ machine, facts }: InspectedServer): Finding {

@@ -60,6 +60,8 @@ function describeServer(name: string, role: string): Series {
       'ha_cluster_problem check="backup",name="database",text="refused"': "_",
       'ha_cluster_problem check="reserve",name="database",text="writes are refused"': "_",
       'ha_cluster_recovery_gap name="database"': "0",
+      'ha_cluster_backup_repository_damaged name="database"': "0",
+      'ha_cluster_problem check="repository",name="database",text="pack 80d3: does not exist"': "_",
       'ha_cluster_backup_due_timestamp_seconds name="database"': `${DAY}`,
       // A test failed on db1, and a later one passed on db2.
       'ha_cluster_test_restore_failed_timestamp_seconds name="database"': name === "db1" ? "-200" : LONG_AGO,
@@ -281,6 +283,13 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     { backup_failing: "1", "problem.*db1.*backup": "1" },
     DATABASE,
     "Backups of database fail on db1: refused",
+  ],
+  [
+    "BackupRepositoryDamaged",
+    4,
+    { "repository_damaged.*db1": "1", "problem.*db1.*repository": "1" },
+    DATABASE,
+    "The backup repository is damaged, so new backups may be unreadable. Its check fails on db1: pack 80d3: does not exist",
   ],
   ["BackupStale", 123, { backup_due: "0" }, DATABASE, "The backup of database is more than two hours overdue"],
   ["RecoveryGap", 23, { "recovery_gap.*db1": "1" }, DATABASE, "Point-in-time recovery of database has a gap"],

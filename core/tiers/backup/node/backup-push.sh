@@ -65,10 +65,10 @@ apply_backup_log_timer() {
 apply_backup_settings() {
     if ! is_managed_file "$BACKUP_SETTINGS"; then
         file_changed "$BACKUP_SETTINGS" || return 0
-        systemctl stop 'ha-cluster-backup.*'
+        systemctl stop 'ha-cluster-backup.*' 'ha-cluster-backup-check.*'
         rm -rf "/etc/systemd/system/timers.target.wants/$BACKUP_TIMER" "$BACKUP_PREVIOUS_PASSWORD" "$STATE/backup"
         systemctl daemon-reload
-        systemctl reset-failed 'ha-cluster-backup.*'
+        systemctl reset-failed 'ha-cluster-backup*'
         return
     fi
     update_running_unit "$BACKUP_TIMER"

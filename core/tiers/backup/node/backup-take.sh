@@ -58,9 +58,11 @@ backup_newest_time() {
         awk -v limit=$(($(date +%s) + 600)) '$1 <= limit && $1 > newest { newest = $1 } END { printf "%d\n", newest }'
 }
 
+# backup_last_due_time [INTERVAL_HOURS]
+# shellcheck disable=SC2120 # backup-check.sh passes the interval
 backup_last_due_time() (
     now=$(date +%s)
-    echo $((now - (now - $(backup_setting HOUR) * 3600) % ($(backup_setting EVERY_HOURS) * 3600)))
+    echo $((now - (now - $(backup_setting HOUR) * 3600) % (${1:-$(backup_setting EVERY_HOURS)} * 3600)))
 )
 
 # backup_should_delay_retry FILE: allows two attempts right away and then one per hour, because each failed attempt
@@ -132,6 +134,7 @@ record_backup_success() {
     rm -f "$FAILED_ATTEMPTS_FILE"
     case $1 in schedule | operator) [ -e "$PRUNE_DUE_MARKER" ] || : >"$PRUNE_DUE_MARKER" ;; esac
     log "backup $SNAPSHOT$BACKUP_SUCCESS_MARKER on $(uname -n) in $(seconds_since "$2") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $3"
+    backup_check_warn_if_damaged
 }
 
 backup_warn_about_omissions() {

@@ -15,8 +15,9 @@
 #   send     uploads the transaction log, if this node has a log chain; see backup-logs.sh
 #   watch    runs every minute: uploads the log if it is large, overdue or needed to reach a newer chain, and starts a
 #            base backup if a chain is missing
+#   check-repository         checks the repository for damage, and records the result; see backup-check.sh
 #   stop-archiving           forgets the log chain, and lets the database delete its log
-#   replay TIME BASE PART…   replays the log in a scratch instance, up to the Unix time TIME
+#   replay TIME BASE PART…   replays the log in a scratch instance, up to the Unix time TIME, or with "TIME+" to its end
 #   physical COMMAND…        the steps of a physical restore, on database servers; see backup-physical.sh
 #   upgrade STEP…            the steps of `ha-cluster upgrade-database`; see upgrade-ENGINE.sh
 #
@@ -80,6 +81,7 @@ WORK=$STATE/backup/work # temporary files, such as `words` (a command's error ou
 . "$HERE/backup-take.sh"
 . "$HERE/backup-restore.sh"
 . "$HERE/backup-test.sh"
+. "$HERE/backup-check.sh"
 . "$HERE/backup-logs.sh"
 . "$HERE/backup-gaps.sh"
 . "$HERE/backup-replay.sh"
@@ -177,6 +179,7 @@ print_backup_status() {
     [ ! -e "$LAST_FAILURE" ] || echo "failed $(backup_summarize_error <"$LAST_FAILURE")"
     list_locked_databases | paste -s -d ' ' | sed -n 's/^./shut &/p'
     backup_test_print_status
+    backup_check_print_status
     backup_print_recent_warnings
     # Stop here if the database does not respond; another check of `ha-cluster verify` reports that.
     DATASET_ID=$(call_backup_hook dataset_id)
@@ -243,6 +246,7 @@ case "${1-} $#" in
     BACKUP_STEP_FAILED=
     restore_remove_abandoned_data
     logs_purge_if_disk_low
+    backup_check_repeat_if_failed
     if [ "$(find_backup_node)" != "$NODE" ]; then
         rm -f "$LAST_FAILURE"
         lower_priority
@@ -251,6 +255,7 @@ case "${1-} $#" in
     fi
     acquire_backup_lock 0 || exit 0
     run_step take_scheduled_backups 2>"$WORK/reason"
+    backup_check_start_if_due
     backup_test_run_due
     [ -z "$BACKUP_STEP_FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
     ;;
@@ -263,6 +268,10 @@ case "${1-} $#" in
     logs_are_archived || exit 0
     lower_priority
     if [ "$1" = send ]; then with_log_lock upload_transaction_logs; else with_log_lock logs_watch; fi
+    ;;
+'check-repository 1')
+    lower_priority
+    backup_check_repository
     ;;
 'stop-archiving 1') with_log_lock logs_stop_archiving ;;
 'replay '* | 'moment '*)

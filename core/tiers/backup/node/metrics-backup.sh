@@ -24,6 +24,9 @@ print_backup_slow_metrics() {
     problem=$(read_backup_status 'failed|trouble')
     print_metric backup_failing "${problem:+1}" "name=\"$engine\""
     print_problem backup "$engine" "$problem"
+    problem=$(read_backup_status damaged)
+    print_metric backup_repository_damaged "${problem:+1}" "name=\"$engine\""
+    print_problem repository "$engine" "$problem"
     problem=$(describe_recovery_gap)
     print_metric recovery_gap "${problem:+1}" "name=\"$engine\""
     print_problem gap "$engine" "$problem"

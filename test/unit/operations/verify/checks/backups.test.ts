@@ -127,3 +127,9 @@ test("the warnings of the latest dump are repeated", () => {
     "backups | dump of my_blog | warning | a dump omits a view | by hand",
   ]);
 });
+
+test("a damaged repository is reported once", () => {
+  assert.deepEqual(found({ damaged: "pack 80d3: does not exist" }, true), [
+    "backups | repository check | drift | pack 80d3: does not exist | by hand",
+  ]);
+});

@@ -1,0 +1,3 @@
+import { registerSingleServerBackupTests } from "../backups/singleServerSuite";
+
+registerSingleServerBackupTests("postgresql");
