@@ -82,7 +82,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
 function validateRestoreOptions({ from, at, database, asCopy, discard, reopen }: RestoreOptions): void {
   const hasSource = (from ?? at) !== undefined;
   if (!hasSource && !reopen)
-    throw new UsageError("give --from ID, --at TIME or --at latest. List the backups with: ha-cluster backup list");
+    throw new UsageError("give --from ID or --at TIME|latest. List the backups with: ha-cluster backup list");
   if (reopen && (hasSource || asCopy || discard))
     throw new UsageError("--reopen cannot be used with --from, --at, --as-copy or --discard");
   if (asCopy && discard) throw new UsageError("--as-copy keeps the current data, so it cannot be used with --discard");
