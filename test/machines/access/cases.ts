@@ -271,7 +271,7 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
 
   test("export and import move 512 MiB with equal checksums in 320 MiB of memory", async () => {
     assert.equal(await operator.query(fixture.createBigTable), "");
-    assert.notEqual((await operator.shellWithMemoryLimit(320, "head -c 512M /dev/zero | tail | wc")).code, 0);
+    assert.notEqual((await operator.shellWithMemoryLimit(320, "head -c 512M /dev/zero | tail | wc -c")).code, 0);
     const commands = `${EXPORT} --table big - | gzip -1 >big.sql.gz && ${IMPORT} --database staging big.sql.gz`;
     assertDone(await operator.shellWithMemoryLimit(320, commands));
     const checksum = await operator.query(fixture.bigChecksum);

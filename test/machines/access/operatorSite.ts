@@ -86,8 +86,9 @@ export class OperatorSite extends ImportSite {
     for (const name of ["memory.limit_in_bytes", "memory.max"])
       for (const path of lists.map((list) => join(dirname(list), name)).filter(existsSync))
         writeFileSync(path, `${mebibytes}M`);
-    const joinCgroup = lists.map((list) => `echo $$ >${list}; `).join("");
-    return this.shell(joinCgroup + commandLine).finally(() => removeCgroup(this.folder));
+    // Join first, because `ip netns exec` hides the cgroups.
+    const wrapper = ["sh", "-ec", `${lists.map((list) => `echo $$ >${list}; `).join("")}exec "$@"`, "sh"];
+    return run([...wrapper, ...this.wrapCommandLine(commandLine)], "", 600).finally(() => removeCgroup(this.folder));
   }
 
   private wrapCommandLine(commandLine: string): string[] {
