@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
 import { quoteForShell } from "../../../core/base/shell";
-import { getDatabaseEngine } from "../../../core/tiers/database/engines";
 import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
 import type { StartedProcess } from "../../support/startProcess";
 import { parseBackupId, passwordOf } from "../backups/backupSite";
@@ -21,7 +20,6 @@ const [EXPORT, IMPORT, SQL] = ["export", "import --replace --yes", "sql"].map(
 export function accessCases(engine: string): void {
   const fixture = ACCESS_FIXTURES[engine]!;
   const { endMarker, start: startPlainServer } = SOURCES[engine]!;
-  const hasTls = "tls" in getDatabaseEngine({ engine }).settingDefinitions;
   let site: Site;
   let operator: OperatorSite;
   let rows: string;
@@ -34,6 +32,10 @@ export function accessCases(engine: string): void {
     assertDone(await operator.backupHost.run(fixture.plainClient, statements)).stdout.trim();
   const queryCopy = (statements: string) => operator.queryAs("author", "staging", statements);
   const findNode = async (role: "writer" | "taker") => requireNodeWithRole(role, (await operator.findTarget()).nodes);
+
+  function setTls(tls: string): void {
+    operator.cluster.keys = { ...operator.cluster.keys, tls };
+  }
 
   async function loadIntoPlainServer(file: string): Promise<void> {
     await operator.backupHost.output(fixture.resetPlainDatabase);
@@ -74,7 +76,7 @@ export function accessCases(engine: string): void {
     site = Site.open();
     operator = new OperatorSite(site, engine);
     operator.configureUsers(["staging"], { author: { writes: ["staging"] }, reports: { reads: ["app"] } });
-    if (hasTls) operator.cluster.keys = { ...operator.cluster.keys, tls: "used" };
+    setTls("used");
     await operator.build();
     await operator.backupHost.output(startPlainServer);
     assert.equal(await operator.query(`${operator.dialect.schema}\n${fixture.schema}`), "");
@@ -250,8 +252,37 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
     await operator.saveState();
   });
 
+  test("export and import move 512 MiB with equal checksums in 320 MiB of memory", async () => {
+    assert.equal(await operator.query(fixture.createBigTable), "");
+    assert.notEqual((await operator.shellWithMemoryLimit(320, "head -c 512M /dev/zero | tail | wc -c")).code, 0);
+    const commands = `${EXPORT} --table big - | gzip -1 >big.sql.gz && ${IMPORT} --database staging big.sql.gz`;
+    assertDone(await operator.shellWithMemoryLimit(320, commands));
+    const checksum = await operator.query(fixture.bigChecksum);
+    assert.match(checksum, /^8192\b/);
+    assert.equal(await queryCopy(fixture.bigChecksum), checksum);
+    assert.equal((await operator.query("DROP TABLE big")) + (await queryCopy("DROP TABLE big")), "");
+  });
+
+  test("both commands and the tunnel work when the database requires TLS", async (t) => {
+    setTls("required");
+    assertDone(await operator.push());
+    await operator.saveState();
+    assert.equal(await runScript("SELECT COUNT(*) FROM notes;"), "2");
+    assert.match(await output(`${EXPORT} --table notes -`), /started/);
+    const tunnel = operator.start(`exec ${SQL} --tunnel`);
+    t.after(() => tunnel.signal("SIGTERM"));
+    await tunnel.waitFor(/requires TLS/);
+    const client = fixture.tunnelClient("reports", passwordOf("reports"));
+    const logIn = (command: string) => operator.backupHost.run(command, "SELECT COUNT(*) FROM notes;");
+    assert.equal(assertDone(await logIn(client)).stdout, "2\n");
+    const withoutTls = await logIn(engine === "galera" ? `${client} --skip-ssl` : `PGSSLMODE=disable ${client}`);
+    assert.match(withoutTls.stderr, /insecure transport|Access denied|no encryption/);
+  });
+
   for (const method of ["dump", "physical"])
     test(`--from exports the data of a ${method} backup`, async () => {
+      // The MariaDB client of `operator.query` has TLS turned off.
+      setTls("used");
       await operator.configureBackup({ method, logDays: 0 });
       assertDone(await operator.push());
       await operator.waitUntilServing();
@@ -267,32 +298,5 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
       assert.equal(await queryPlainServer(fixture.tableRows), await operator.query(fixture.tableRows));
       await assertFails(`${EXPORT} --from ${id} --database missing -`, /no database missing|not missing/);
       assert.equal(await operator.query("UPDATE orders SET price = price - 1"), "");
-    });
-
-  test("export and import move 512 MiB with equal checksums in 320 MiB of memory", async () => {
-    assert.equal(await operator.query(fixture.createBigTable), "");
-    assert.notEqual((await operator.shellWithMemoryLimit(320, "head -c 512M /dev/zero | tail | wc -c")).code, 0);
-    const commands = `${EXPORT} --table big - | gzip -1 >big.sql.gz && ${IMPORT} --database staging big.sql.gz`;
-    assertDone(await operator.shellWithMemoryLimit(320, commands));
-    const checksum = await operator.query(fixture.bigChecksum);
-    assert.match(checksum, /^8192\b/);
-    assert.equal(await queryCopy(fixture.bigChecksum), checksum);
-  });
-
-  if (hasTls)
-    test("both commands and the tunnel work when the database requires TLS", async (t) => {
-      operator.cluster.keys = { ...operator.cluster.keys, tls: "required" };
-      assertDone(await operator.push());
-      await operator.saveState();
-      assert.equal(await runScript("SELECT COUNT(*) FROM notes;"), "2");
-      assert.match(await output(`${EXPORT} --table notes -`), /started/);
-      const tunnel = operator.start(`exec ${SQL} --tunnel`);
-      t.after(() => tunnel.signal("SIGTERM"));
-      await tunnel.waitFor(/requires TLS/);
-      const client = fixture.tunnelClient("reports", passwordOf("reports"));
-      const logIn = (command: string) => operator.backupHost.run(command, "SELECT COUNT(*) FROM notes;");
-      assert.equal(assertDone(await logIn(client)).stdout, "2\n");
-      const withoutTls = await logIn(engine === "galera" ? `${client} --skip-ssl` : `PGSSLMODE=disable ${client}`);
-      assert.match(withoutTls.stderr, /insecure transport|Access denied|no encryption/);
     });
 }
