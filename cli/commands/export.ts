@@ -19,10 +19,7 @@ export const subcommand: Subcommand<StackSelection & ExportSelection> = {
       .argument("<file>", "the file to write, which is compressed if its name ends in .gz; - for standard output")
       .option("--database <name>", "the database (default: app, or that of the backup)", parseSqlName)
       .option("--from <id>", "export this backup from `ha-cluster backup list`, instead of the live data")
-      .option("--table <name>", "export only this table; can be repeated", (name, names: string[] = []) => [
-        ...names,
-        name,
-      ])
+      .option("--table <name>", "export only this table; can be repeated", appendName)
       .addOption(new Option("--writer", "read from the writer instead of a replica").conflicts("from")),
   exitCodes: { 0: "success", 1: "the export failed; no file was written", 2: "invalid usage" },
   errorExitCode: 1,
@@ -46,6 +43,10 @@ export const subcommand: Subcommand<StackSelection & ExportSelection> = {
     return 0;
   },
 };
+
+function appendName(name: string, names: string[] = []): string[] {
+  return [...names, name];
+}
 
 function resolveOutputFile(name: string): string {
   // `npm run export` changes to the project's folder, and saves the user's folder in INIT_CWD.
