@@ -1,23 +1,27 @@
 import { createHash, type Hash } from "node:crypto";
-import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, type Stats, statSync } from "node:fs";
+import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { create, list } from "tar";
 import { openPromise as openZip } from "yauzl";
 import { formatKeyPath, quote } from "../core/config/schema/messages";
 import type { Problem } from "../core/config/problems";
-import type { AppServers, Spec } from "../core/config/spec";
+import type { AppServers, Secrets, Spec } from "../core/config/spec";
 import { createPrivateFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
+import { hashStream, readArchiveHashAndSize } from "./hashStream";
 import { findProjectFiles } from "./findProjectFiles";
 import { findIgnoredEnvFiles, listReleasePaths } from "./listReleasePaths";
+import { readImageRelease } from "./images/readImageRelease";
+import type { ReleaseContents, ReleaseEntry } from "./releaseContents";
 import { findOwnDatabase } from "../core/tiers/database/users/groupAccounts";
+import { IMAGE_FORMATS_DESCRIPTION, parseImageReference } from "../core/tiers/app/container/imageReference";
+import { RUNTIMES } from "../core/tiers/app/runtimes";
 import { hasBuildStep, normalizeReleasePath } from "../core/tiers/app/options";
 import {
   BUILD_SETTINGS_ENTRY,
   isJarRelease,
   RELEASE_JAR_NAME,
-  type ReleaseArchive,
   type RecordedReleases,
   type PackedArchive,
   type Release,
@@ -37,19 +41,6 @@ export interface ReleaseReadResult {
   warnings: Problem[];
 }
 
-/** A file, link or empty folder of an application release. */
-interface ReleaseEntry {
-  path: string;
-  /** The file's digest, or `-> TARGET` for a link. Empty for a folder. */
-  fingerprint: string;
-  bytes: number;
-}
-
-interface ReleaseContents {
-  entries: ReleaseEntry[];
-  archive: ReleaseArchive;
-}
-
 const RELEASE_FORMATS_DESCRIPTION = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war, .jar)";
 
 /** The most lines in the file listing of an application release. A larger release is summarized by folder. */
@@ -63,12 +54,14 @@ const MAX_UNSTREAMED_BYTES = 2 ** 20;
  * they keep it and a warning is returned. That lets an operator who has not built the application make other changes.
  *
  * @param folder the folder of the stack file, against which relative paths are resolved
+ * @param secrets without them, no registry is contacted, and an image's tag counts as unchanged
  */
 export async function readReleases(
   { appServers }: Pick<Spec, "appServers">,
   plan: Pick<Plan, "appServers">,
   folder: string,
   deployed: DeployedReleases,
+  secrets?: Pick<Secrets, "environments">,
 ): Promise<ReleaseReadResult> {
   const result: ReleaseReadResult = { releases: {}, problems: [], warnings: [] };
   for (const settings of appServers) {
@@ -76,14 +69,22 @@ export async function readReleases(
     if (from === undefined) continue;
     const path = formatKeyPath(["appServers", name, "release"]);
     const file = resolve(folder, from);
-    const stats = statSync(file, { throwIfNoEntry: false });
-    if (!stats) {
-      const before = deployed.releases[name];
-      const group = plan.appServers.filter((each) => each.group === name);
-      const serversWithoutRelease = deployed.servers.filter(
-        ({ id }) => group.some((each) => each.id === id) && deployed.uploadedReleases[id] !== before?.path,
-      );
-      if (before?.from === from && serversWithoutRelease.length === 0) {
+    const { runsImages } = RUNTIMES[settings.runtime]!;
+    const reference = runsImages && parseImageReference(from);
+    const formats = runsImages ? IMAGE_FORMATS_DESCRIPTION : `the path of ${RELEASE_FORMATS_DESCRIPTION}`;
+    const before = deployed.releases[name];
+    const group = plan.appServers.filter((each) => each.group === name);
+    const serversWithoutRelease = deployed.servers.filter(
+      ({ id }) => group.some((each) => each.id === id) && deployed.uploadedReleases[id] !== before?.path,
+    );
+    const canKeep = before?.from === from && serversWithoutRelease.length === 0;
+    if (reference && canKeep && !secrets) {
+      result.releases[name] = before;
+      continue;
+    }
+    const stats = reference ? undefined : statSync(file, { throwIfNoEntry: false });
+    if (!reference && !stats) {
+      if (canKeep) {
         result.releases[name] = before;
         result.warnings.push({
           path,
@@ -97,21 +98,35 @@ export async function readReleases(
         result.problems.push({
           path,
           cause: `${quote(from)} does not exist (${file})${missingNote}`,
-          hint: `give the path of ${RELEASE_FORMATS_DESCRIPTION}`,
+          hint: `give ${formats}`,
         });
       }
       continue;
     }
-    const found = await readReleaseContents(file, stats, settings).catch(describeReadError);
-    if (typeof found === "string") {
+    const isFolder = stats?.isDirectory() === true;
+    const reading = runsImages
+      ? readImageRelease(reference ?? file, settings, secrets && (secrets.environments?.[name] ?? {}))
+      : isFolder
+        ? readFolderRelease(file, settings)
+        : readArchiveRelease(file);
+    const found = await reading.then((contents) => addBuildSettings(contents, settings)).catch(describeReadError);
+    if (typeof found === "string" && reference) {
+      // An outage of the registry must not block other changes.
+      if (canKeep) result.releases[name] = before;
+      (canKeep ? result.warnings : result.problems).push({
+        path,
+        cause: `cannot be resolved${canKeep ? `, so the servers keep ${before.path}` : ""}: ${found}`,
+        hint: "check the image's name and the group's `registry`. A reference that ends in `@sha256:DIGEST` needs no lookup",
+      });
+    } else if (typeof found === "string") {
       result.problems.push({
         path,
         cause: `${quote(from)} ${found}`,
-        hint: `give the path of ${RELEASE_FORMATS_DESCRIPTION}`,
+        hint: `give ${formats}`,
       });
     } else {
       result.problems.push(...checkDependencyFile(settings, found.entries));
-      if (stats.isDirectory()) result.warnings.push(...(await checkEnvFiles(path, file, found.entries)));
+      if (isFolder) result.warnings.push(...(await checkEnvFiles(path, file, found.entries)));
       else if (settings.exclude?.length)
         result.problems.push({
           path: formatKeyPath(["appServers", name, "exclude"]),
@@ -120,14 +135,19 @@ export async function readReleases(
         });
       result.releases[name] = {
         from,
-        path: await chooseReleasePath(file, found, hasBuildStep(settings) ? undefined : deployed.releases[name]?.path),
+        path: await chooseReleasePath(
+          reference ? reference.repository : file,
+          found,
+          hasBuildStep(settings) ? undefined : before?.path,
+        ),
         files: formatReleaseListing(found.entries),
+        ...(found.image !== undefined && { image: found.image }),
         archive: found.archive,
       };
       // A release that the servers already have must not block other changes.
       const isDeployed = result.releases[name].path === deployed.releases[name]?.path;
       (isDeployed ? result.warnings : result.problems).push(
-        ...checkProjectFiles(path, found.entries, stats.isDirectory() ? file : undefined),
+        ...checkProjectFiles(path, found.entries, isFolder ? file : undefined),
       );
     }
   }
@@ -175,21 +195,21 @@ function checkDependencyFile({ name, dependencies }: AppServers, entries: readon
   ];
 }
 
-async function readReleaseContents(file: string, stats: Stats, group: AppServers): Promise<ReleaseContents> {
+function addBuildSettings(contents: ReleaseContents, group: AppServers): ReleaseContents {
   const { dependencies, build } = group;
-  const { entries, archive } = await (stats.isDirectory() ? readFolderRelease(file, group) : readArchiveRelease(file));
+  const { entries } = contents;
   if (entries.length === 0) throw new Error("is empty");
   const database = findOwnDatabase(group);
-  if (!hasBuildStep(group) && database === undefined) return { entries, archive };
+  if (!hasBuildStep(group) && database === undefined) return contents;
   // The build settings count as content, so that changing them builds a new release and leaves the running one intact.
   // A new database needs the release's migration, too.
   const fingerprint = createHash("sha256")
     .update(JSON.stringify([dependencies, build, ...(database === undefined ? [] : [database])]))
     .digest("hex");
-  return { entries: [...entries, { path: BUILD_SETTINGS_ENTRY, fingerprint, bytes: 0 }], archive };
+  return { ...contents, entries: [...entries, { path: BUILD_SETTINGS_ENTRY, fingerprint, bytes: 0 }] };
 }
 
-function readArchiveRelease(file: string): Promise<ReleaseContents> {
+async function readArchiveRelease(file: string): Promise<ReleaseContents> {
   if (/\.(tar|tar\.gz|tgz)$/i.test(file)) return readTarRelease(file);
   if (/\.(zip|war)$/i.test(file)) return readZipRelease(file);
   if (isJarRelease(file)) return readJarRelease(file);
@@ -346,16 +366,6 @@ function collapseListingToDepth(parts: readonly ReleaseEntry[], depth: number): 
 function estimateUnpackedKib(parts: readonly ReleaseEntry[]): number {
   // Each file occupies whole blocks of 4 KiB.
   return parts.reduce((sum, { bytes }) => sum + Math.ceil(bytes / 4096) * 4 + 4, 0);
-}
-
-async function readArchiveHashAndSize(path: string): Promise<PackedArchive> {
-  return { path, sha256: await hashStream(createReadStream(path)), kib: Math.ceil(statSync(path).size / 1024) };
-}
-
-async function hashStream(stream: AsyncIterable<Buffer> | Buffer[]): Promise<string> {
-  const hash = createHash("sha256");
-  for await (const chunk of stream) hash.update(chunk);
-  return hash.digest("hex");
 }
 
 function memoizeAsync<T>(compute: () => Promise<T>): () => Promise<T> {

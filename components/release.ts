@@ -23,15 +23,19 @@ const RELEASE_UPLOAD_PATH = ".ha-cluster-release";
 interface ReleaseUploadSteps {
   /** The command that fails, before anything is copied, if the release would fill a disk. */
   checkDiskSpace: pulumi.Input<string>;
-  source: pulumi.Input<pulumi.asset.FileAsset>;
-  unpack: pulumi.Input<string>;
+  /** Returns the remaining steps, given the output of that command. */
+  planCopy: (output: pulumi.Output<string>) => {
+    source: pulumi.Input<pulumi.asset.FileAsset>;
+    unpack: pulumi.Input<string>;
+  };
 }
+
+const PLACEHOLDER_SOURCE = new pulumi.asset.FileAsset(__filename);
 
 /** No-op upload steps for a server that already has the application release. Pulumi ignores changes to them. */
 const NO_OP_UPLOAD_STEPS: ReleaseUploadSteps = {
   checkDiskSpace: "true",
-  source: new pulumi.asset.FileAsset(__filename),
-  unpack: "true",
+  planCopy: () => ({ source: PLACEHOLDER_SOURCE, unpack: "true" }),
 };
 
 /**
@@ -51,34 +55,46 @@ export function uploadRelease(
   if (!steps) return undefined;
   const ignoreIfSupplied = (inputs: string[]): pulumi.CustomResourceOptions =>
     isAlreadyUploaded ? { ignoreChanges: inputs } : {};
-  const run = (name: string, script: pulumi.Input<string>, after: pulumi.CustomResourceOptions): pulumi.Resource =>
+  const run = (name: string, script: pulumi.Input<string>, after: pulumi.CustomResourceOptions) =>
     declareRemoteCommand(name, { script, attempts: SSH_CONNECT_ATTEMPTS.booting }, machine, {
       ...opts,
       ...after,
       ...ignoreIfSupplied(REMOTE_RESOURCE_INPUT_NAMES.command),
     });
   const diskCheck = run(`${id}-release-room`, steps.checkDiskSpace, {});
+  const { source, unpack } = steps.planCopy(diskCheck.stdout);
   const options = { ...opts, dependsOn: [diskCheck], ...ignoreIfSupplied(REMOTE_RESOURCE_INPUT_NAMES.copy) };
   const copied = copyToServer(
     `${id}-release-copy`,
     // The server deletes the archive after unpacking it, and Pulumi would not copy an unchanged file again.
-    { source: steps.source, to: RELEASE_UPLOAD_PATH, triggers: listReleaseNameInputs(release) },
+    { source, to: RELEASE_UPLOAD_PATH, triggers: listReleaseNameInputs(release) },
     machine,
     options,
   );
-  return run(`${id}-release`, steps.unpack, { dependsOn: [copied] });
+  return run(`${id}-release`, unpack, { dependsOn: [copied] });
 }
 
 function buildUploadSteps({ path, archive }: Release, sudo: string): ReleaseUploadSteps | undefined {
   if (!archive) return undefined;
-  const { kind, kib } = archive;
-  const packed = pulumi.output(archive.packed());
+  const { kind, kib, packedWithout } = archive;
+  const whole = packedWithout ? undefined : pulumi.output(archive.packed());
   const [check, unpack] = (["release-room.sh", "bring-release.sh"] as const).map(
     (script) => `${sudo}${withTimeout(formatReleaseCommand(script, path))}`,
   );
   return {
-    checkDiskSpace: pulumi.interpolate`${check} ${packed.kib} ${kib} ${RELEASE_UPLOAD_PATH}`,
-    source: packed.apply((packedFile) => new pulumi.asset.FileAsset(packedFile.path)),
-    unpack: pulumi.interpolate`${unpack} ${kind} ${packed.sha256} ${kib} ${RELEASE_UPLOAD_PATH}`,
+    checkDiskSpace: pulumi.interpolate`${check} ${whole?.kib ?? kib} ${kib} ${RELEASE_UPLOAD_PATH}`,
+    planCopy: (output) => {
+      // The output names the layers that the server has; see release-room.sh.
+      const packed =
+        whole ?? pulumi.unsecret(output).apply((text) => packedWithout!(text.match(/(?<=^layer )\w+$/gm) ?? []));
+      return {
+        // A preview doesn't know that output, but the provider checks that there is a source.
+        source:
+          packedWithout && pulumi.runtime.isDryRun()
+            ? PLACEHOLDER_SOURCE
+            : packed.apply((packedFile) => new pulumi.asset.FileAsset(packedFile.path)),
+        unpack: pulumi.interpolate`${unpack} ${kind} ${packed.sha256} ${kib} ${RELEASE_UPLOAD_PATH}`,
+      };
+    },
   };
 }

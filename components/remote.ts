@@ -41,7 +41,7 @@ export function declareRemoteCommand(
   }: RemoteScript,
   { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
-): pulumi.Resource {
+): command.remote.Command {
   return new command.remote.Command(
     name,
     {

@@ -70,7 +70,7 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   if (!loaded.plan) throw new Error("Internal error: a valid configuration has no plan.");
   const { spec, secrets } = loaded;
 
-  const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed);
+  const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed, secrets);
   const completePlan = (base: Plan): Plan =>
     assignDbMigrationServers(addReleasePathsToPlan(withSecretVersions(base, secrets, deployed), releases), deployed);
   const plan = completePlan(loaded.plan);

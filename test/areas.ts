@@ -11,6 +11,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   "load-balancers": { description: "ACME, certificates, health checks and difficult handovers", minutes: 10 },
   serving: { description: "Each application runtime behind HAProxy", minutes: 11 },
   releases: { description: "Builds, rollouts, deploy keys, workers, jobs, `exec` and `logs`", minutes: 28 },
+  containers: { description: "Container images from archives and a registry", minutes: 15 },
   "existing-hosts": { description: "Adopting and releasing existing hosts, and `ownConfig`", minutes: 18 },
   dedicated: { description: "A whole cluster on hosts without a cloud, and its tutorial", minutes: 25 },
   galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 35 },

@@ -1,7 +1,9 @@
 import { Option } from "commander";
+import { RUNTIMES } from "../../core/tiers/app/runtimes";
 import { deployRelease } from "../../operations/deploy/deployRelease";
 import { DeployStepError } from "../../operations/deploy/deploySession";
 import { createDeployTarget } from "../../operations/deploy/deployTarget";
+import { readLocalImage } from "../../operations/deploy/readLocalImage";
 import { readLocalRelease } from "../../operations/deploy/readLocalRelease";
 import { requireRsync } from "../../operations/deploy/uploadRelease";
 import { addStackOptions } from "../options";
@@ -25,7 +27,7 @@ export const subcommand: Subcommand<DeployOptions> = {
 
 All servers receive the changed files. One builds the release, the others copy that build, and one runs the migration. They then switch one at a time, unhealthy and drained servers first. A server that fails rolls back and stops the run, and the run also stops before it would restart the last healthy server. To complete an interrupted run, repeat it.`,
       )
-      .argument("[path]", "the application's folder or archive (default: the current folder)")
+      .argument("[path]", "the application's folder, archive or image (default: the current folder)")
       .addOption(
         new Option("--export", "print the group's target file; needs the stack").conflicts(["target", "key", "force"]),
       )
@@ -52,7 +54,9 @@ async function deploy(options: DeployOptions, path: string): Promise<number> {
   await requireRsync();
   return withDeployKey(options, async (connection) => {
     const { settings, errors } = connection;
-    const local = await readLocalRelease(path, settings, [target, key ?? []].flat());
+    const local = RUNTIMES[settings.runtime]?.runsImages
+      ? await readLocalImage(path, connection.servers[0]!)
+      : await readLocalRelease(path, settings, [target, key ?? []].flat());
     for (const warning of local.warnings) console.error(`warning: ${warning}`);
     try {
       const release = await deployRelease(connection, local, force);

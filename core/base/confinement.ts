@@ -27,7 +27,7 @@ const SANDBOX_DEFAULTS = {
 /** A line of `[Service]` that moves temporary files to the disk, because Debian 13 keeps /tmp in memory. */
 export const TMPDIR_ON_DISK = "Environment=TMPDIR=/var/tmp\n";
 
-type SandboxOverrides = { [directive in keyof typeof SANDBOX_DEFAULTS]?: string | undefined };
+export type SandboxOverrides = { [directive in keyof typeof SANDBOX_DEFAULTS]?: string | undefined };
 
 /** Renders the sandboxing lines of `[Service]`. @param overrides values for this service; `undefined` omits a directive */
 export function renderSystemdSandbox(overrides: SandboxOverrides = {}): string {

@@ -10,6 +10,7 @@ import { renderReleaseTransferService } from "../tiers/app/render/files";
 import { renderSampleAppFiles, type SampleAppFiles } from "../tiers/app/samples";
 import { HAPROXY_TIMERS } from "../plan/timers";
 import { renderProxyFiles } from "../tiers/app/proxy/proxyFiles";
+import { DEFAULT_APP_PORT } from "../tiers/app/schema";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { BACKUP_UNITS } from "../tiers/backup/files";
 import { DATABASE_ENGINES } from "../tiers/database/engines";
@@ -36,10 +37,10 @@ export function collectSharedFileContents(samples: SampleAppFiles): ScriptsWithR
   };
   for (const [name, { staticConfigFiles: common, heldPackages, services }] of Object.entries(DATABASE_ENGINES))
     filesByOwner[`database/${name}`] = [...common, ...renderAutoUpgradeExclusions(heldPackages, services)];
-  for (const [name, { capacity, renderConfigFiles: files }] of Object.entries(RUNTIMES))
+  for (const [name, { capacity, renderConfigFiles: files, defaultCommand: command }] of Object.entries(RUNTIMES))
     filesByOwner[`app-server/${name}`] = [
-      ...files({ capacity }),
-      ...renderProxyFiles({ runtime: name, capacity, proxy: HAPROXY_TIMERS }),
+      ...files({ capacity, port: DEFAULT_APP_PORT }),
+      ...renderProxyFiles({ runtime: name, capacity, command, proxy: HAPROXY_TIMERS }),
       ...renderSampleAppFiles(name, samples),
     ];
   const owners: ServerRolesByScript = {};

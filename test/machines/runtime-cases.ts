@@ -11,6 +11,7 @@ import { renderAppServerFiles, renderAppServerSecretFiles } from "../../core/tie
 import { DATABASE_PASSWORD_FILE } from "../../core/tiers/app/render/environment";
 import { PROXY_UNIT } from "../../core/tiers/app/proxy/proxyFiles";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
+import { FOLDER_RUNTIMES } from "../support/samples";
 import { RELEASES } from "../support/sampleReleases";
 import { dualStack, specOf } from "../support/specs";
 import { bootApp, allowSampleApp } from "./harness/apps";
@@ -42,9 +43,9 @@ export function testRuntimes(suite: "ci" | "long"): void {
   after(() => site.close());
   if (suite === "ci")
     test("every runtime has test releases", () => {
-      assert.deepEqual(Object.keys(RELEASES).sort(), Object.keys(RUNTIMES).sort());
+      assert.deepEqual(Object.keys(RELEASES).sort(), FOLDER_RUNTIMES.toSorted());
     });
-  Object.keys(RUNTIMES).forEach((runtime, index) => {
+  FOLDER_RUNTIMES.forEach((runtime, index) => {
     if (suite === "ci" || runtime !== DEFAULT_RUNTIME) testRuntime(runtime, index, suite === "ci");
   });
 }

@@ -1,3 +1,4 @@
+import { RUNTIMES } from "../../core/tiers/app/runtimes";
 import { listSampleAppPaths, type SampleAppFiles } from "../../core/tiers/app/samples";
 
 export function samplesOf(text: string): SampleAppFiles {
@@ -6,3 +7,6 @@ export function samplesOf(text: string): SampleAppFiles {
 
 /** Placeholder content for the sample applications, so that tests do not depend on their source code. */
 export const SAMPLES = samplesOf("# the sample application\n");
+
+/** The runtimes whose release is a folder, and which have a sample application. */
+export const FOLDER_RUNTIMES = Object.keys(RUNTIMES).filter((name) => !RUNTIMES[name]!.runsImages);

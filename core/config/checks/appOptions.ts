@@ -8,13 +8,10 @@ import { SMTP_PASSWORD_VARIABLE } from "../../tiers/app/smtp";
 import { PROXIED_APP_ENDPOINT } from "../../tiers/app/proxy/proxySettings";
 import { normalizeUrlPrefix, servesStaticFiles } from "../../tiers/app/staticFiles";
 import type { Problem } from "../problems";
-import { hasKey, type PartialStackFile, sortedEntries } from "../schema/draft";
-import { formatKeyPath, type KeyPathSegment, quote } from "../schema/messages";
-
-type Group = NonNullable<NonNullable<PartialStackFile["appServers"]>[string]>;
-
-/** A problem whose key path is relative to the application group. */
-type GroupProblem = Omit<Problem, "path"> & { key: KeyPathSegment[] };
+import { hasKey, sortedEntries } from "../schema/draft";
+import { formatKeyPath, quote } from "../schema/messages";
+import type { Group, GroupProblem } from "./appGroup";
+import { checkImageKeys } from "./appImages";
 
 const KEYS_THAT_NEED_A_RELEASE = [
   "migrate",
@@ -31,6 +28,7 @@ export function* checkAppOptions(name: string, group: Group): Generator<Problem>
   for (const check of [
     checkKeyCombinations,
     checkRuntimeSupport,
+    checkImageKeys,
     checkPublishedFolder,
     checkPaths,
     checkAssetFolders,
@@ -217,6 +215,8 @@ function* checkStaticFolders(group: Group): Generator<GroupProblem> {
 
 /** Rejects a `PORT` or `SERVER_PORT` in `environment` that would make a jar or `command` listen on the wrong port. */
 function* checkPortVariables(group: Group): Generator<GroupProblem> {
+  // The proxy follows an image to any port.
+  if (RUNTIMES[group.runtime ?? ""]?.runsImages) return;
   const isJar = group.jar !== undefined || isJarRelease(group.release);
   const names = expandRuntimeShorthand(group).command !== undefined ? ["PORT"] : isJar ? ["PORT", "SERVER_PORT"] : [];
   const port = String(servesStaticFiles(group) ? PROXIED_APP_ENDPOINT.port : group.port);

@@ -6,7 +6,8 @@ import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon";
 // agent that does not answer leaves the server's state unchanged.
 
 /**
- * The port of the HAProxy agent check on the internal network. It is below 1024, so no application can listen on it.
+ * The port of the HAProxy agent check on the internal network. It is below 1024, so no application can answer on it;
+ * see also container-ports.sh.
  */
 export const HAPROXY_AGENT_PORT = 920;
 

@@ -16,6 +16,7 @@ const VARIABLE_CHANGE_EFFECT = defineStackKeyEffect(
   "Applications drain and restart one at a time. If the build reads the variable, then run `ha-cluster rebuild`",
 );
 const SMTP_CHANGE_EFFECT = defineStackKeyEffect("reload", "Nothing restarts, and the next mail uses the new value");
+const REGISTRY_CHANGE_EFFECT = defineStackKeyEffect("reload", "Nothing restarts, and the next pull uses the new login");
 const WORKER_CHANGE_EFFECT = defineStackKeyEffect(
   "reload",
   "Each server restarts the background workers whose command changed, and stops removed workers. Workers also restart with every application release",
@@ -60,7 +61,7 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.command": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.writable": defineStackKeyEffect(
     "reload",
-    "Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release",
+    "Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release. Only an image restarts, one server at a time",
   ),
   "appServers.<name>.rotateLogs": defineStackKeyEffect("reload", "Nothing restarts"),
   "appServers.<name>.static.<name>": STARTUP_CHANGE_EFFECT,
@@ -70,7 +71,7 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   ),
   "appServers.<name>.assets": defineStackKeyEffect(
     "reload",
-    "Nothing restarts. The change applies fully from the next release",
+    "Nothing restarts. The change applies fully from the next release. Only an image restarts, one server at a time",
   ),
   "appServers.<name>.documentRoot": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.smtp.host": defineStackKeyEffect(
@@ -81,6 +82,8 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.smtp.from": SMTP_CHANGE_EFFECT,
   "appServers.<name>.smtp.user": SMTP_CHANGE_EFFECT,
   "appServers.<name>.smtp.tls": SMTP_CHANGE_EFFECT,
+  "appServers.<name>.registry.host": REGISTRY_CHANGE_EFFECT,
+  "appServers.<name>.registry.user": REGISTRY_CHANGE_EFFECT,
   "appServers.<name>.database": defineStackKeyEffect(
     "restart",
     "The database and its account are created, and then applications restart one at a time. A `release` is built and migrated again. No data is copied or deleted. An account that no group uses is locked at the end. To return to the built-in database, set `app` instead of removing the key. Refused while the servers use `readsPasswordFile`",

@@ -10,7 +10,8 @@ export const ENTRY_POINT_KEYS = ["wsgi", "asgi", "jar", "command"] as const;
 export function planAppService(settings: AppServiceSettings): AppService {
   const { command, port } = settings;
   const runtime = getAppRuntime(settings);
-  if (command === undefined) return runtime.planCustomService?.(settings) ?? runtime.systemdService;
+  if (command === undefined || runtime.defaultCommand !== undefined)
+    return runtime.planCustomService?.(settings) ?? runtime.systemdService;
   return {
     type: "simple",
     start: () => `${runtime.environmentDirective ?? ""}Environment=PORT=${port} HA_SET_WEB_CONCURRENCY=1

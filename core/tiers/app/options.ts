@@ -156,6 +156,22 @@ export const appOptionsSchema = z.object({
       example: "{ host: smtp.example.com, from: shop@example.com }",
     })
     .optional(),
+  registry: z
+    .strictObject({
+      host: patternStringSchema(/^[a-z0-9.-]+(:\d+)?$/, "a host name, optionally with a port", "ghcr.io").register(
+        docs,
+        {
+          description: "The [registry](containers.md#log-in-to-a-registry) that the login is for",
+          limits: "containers only",
+        },
+      ),
+      user: patternStringSchema(/^[\w.@$+|=-]+$/, "a user name", "acme").register(docs, {
+        description: "The login at the registry",
+        limits: "needs `REGISTRY_PASSWORD` in the group's `secrets`",
+      }),
+    })
+    .register(fieldDescriptions, { what: "a map that describes the login", example: "{ host: ghcr.io, user: acme }" })
+    .optional(),
   database: text("the name of a database, or `none`", "blog").optional().register(docs, {
     description:
       "The group's [own database](databases-and-users.md#give-a-group-its-own-database), which is created with an account that can use no other. `none` gives the group no account",

@@ -8,6 +8,8 @@ export interface Release {
   path: string;
   /** The list of the release's files: one line per file, with the start of its SHA-256. */
   files: string;
+  /** If the release is an image: its reference with the digest, or the ID of the image in an archive. */
+  image?: string;
   /** The archive to upload. Absent if the release is not on the local machine but all servers already have it. */
   archive?: ReleaseArchive;
 }
@@ -37,6 +39,8 @@ export interface ReleaseArchive {
   kib: number;
   /** Creates the archive on first use, which takes seconds for a large folder. */
   packed: () => Promise<PackedArchive>;
+  /** For an image archive: creates the archive without the layers that have these checksums. */
+  packedWithout?: (layers: readonly string[]) => Promise<PackedArchive>;
 }
 
 export interface PackedArchive {
@@ -65,9 +69,11 @@ export function toRecordedReleases(releases: Releases): RecordedReleases {
 
 /** Describes the changed releases and their changed files for the operator, one line per group. */
 export function describeReleaseChanges(releases: Releases, before: RecordedReleases): string[] {
-  const lines = Object.entries(releases).flatMap(([group, { path, files }]) => {
+  const lines = Object.entries(releases).flatMap(([group, { path, files, image }]) => {
     const former = before[group];
     if (former?.path === path) return [];
+    if (image !== undefined)
+      return [`${group}: deploys ${path} (${image})${former ? `, replacing ${former.path}` : ""}`];
     if (!former) return [`${group}: deploys ${path}`];
     const [old, now] = [parseFileListing(former.files), parseFileListing(files)];
     const changed = [...now].filter(([file, checksum]) => old.has(file) && old.get(file) !== checksum);

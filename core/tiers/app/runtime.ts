@@ -1,3 +1,4 @@
+import type { SandboxOverrides } from "../../base/confinement";
 import { type ConfigFile, SERVER_SCRIPTS_DIR } from "../../base/file";
 import type { FieldValidationError } from "../../base/fields";
 import type { ChangedDefault } from "../changedDefault";
@@ -37,6 +38,8 @@ export interface RuntimeSettings extends AppOptions {
   capacity: RequestCapacity;
   shared?: string[];
   maxHeaderSize?: number;
+  port?: number;
+  environment?: readonly (readonly [name: string, value: string])[];
 }
 
 /** The settings for the application's systemd service. `internal` is the IP address that the application listens on. */
@@ -71,6 +74,12 @@ export interface Runtime {
   memoryMibPerProcess?: number;
   /** The runtime-specific stack file keys that this runtime accepts. A key that no runtime lists applies to all. */
   supportedOptions: (keyof AppOptions)[];
+  /** Set if a release is a container image, inside which app-exec.sh runs every command. */
+  runsImages?: true;
+  /** The group's `command` if it sets none. `planCustomService` then plans the service for every command. */
+  defaultCommand?: string;
+  /** How the sandbox of the application, its workers and its jobs differs from the default. */
+  sandboxOverrides?: SandboxOverrides;
   /** An `Environment=` line with default variables for the application and its background workers. */
   environmentDirective?: string;
   /** Renders additional lines of app.env, which the application and all of its commands read. */
@@ -86,6 +95,8 @@ export interface Runtime {
    * group. Changing one restarts the application.
    */
   renderConfigFiles: (settings: RuntimeSettings) => ConfigFile[];
+  /** Renders further files and units, whose change does not restart the application. */
+  renderHelperFiles?: (settings: RuntimeSettings) => ConfigFile[];
   /**
    * The runtime's own folder in /var/cache. An existing host that already has this folder is refused. The folder is
    * deleted when ha-cluster stops managing the host.

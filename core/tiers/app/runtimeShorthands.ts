@@ -49,6 +49,8 @@ export const RUNTIME_NAMES = Object.keys({ ...RUNTIMES, ...RUNTIME_SHORTHANDS })
 
 /** Replaces a shorthand with the keys that it stands for. The group's own keys take precedence. */
 export function expandRuntimeShorthand<Group extends ShorthandGroup>(group: Group): Group {
+  const command = RUNTIMES[group.runtime ?? ""]?.defaultCommand;
+  if (command !== undefined) return { command, ...group };
   if (!Object.hasOwn(RUNTIME_SHORTHANDS, group.runtime ?? "")) return group;
   const hasRelease = group.release !== undefined || group.deployKeys !== undefined;
   return {

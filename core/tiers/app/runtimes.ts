@@ -1,4 +1,5 @@
 import type { ConfigFile } from "../../base/file";
+import { container } from "./container/container";
 import { java } from "./java/java";
 import { php } from "./php/php";
 import { python } from "./python/python";
@@ -6,7 +7,7 @@ import { rails } from "./rails/rails";
 import type { Runtime, RuntimeSettings } from "./runtime";
 
 /** The runtimes by their name in the stack file. */
-export const RUNTIMES: Readonly<Record<string, Runtime>> = { java, php, python, rails };
+export const RUNTIMES: Readonly<Record<string, Runtime>> = { container, java, php, python, rails };
 
 export function getAppRuntime({ runtime }: { runtime: string }): Runtime {
   const found = RUNTIMES[runtime];

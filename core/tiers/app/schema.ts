@@ -27,6 +27,8 @@ const MAX_PROCESSES = 400;
  */
 const MAX_THREADS = 400;
 
+export const DEFAULT_APP_PORT = 8080;
+
 const workerSchema = z
   .union([
     text("a command", "php artisan queue:work"),
@@ -53,7 +55,7 @@ export const appServersSchema = z
       .strictObject({
         runtime: text("the name of a runtime", "python").default("python").register(docs, {
           description: "The application's runtime",
-          limits: "`java`, `node`, `php`, `python`, `rails` or `static`",
+          limits: "`container`, `java`, `node`, `php`, `python`, `rails` or `static`",
         }),
         processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4).optional().register(docs, {
           description:
@@ -66,7 +68,7 @@ export const appServersSchema = z
           default: "sized for the server; `12` if `processes` is set",
           limits: "not for PHP",
         }),
-        port: portSchema(8080).default(8080).register(docs, {
+        port: portSchema(8080).default(DEFAULT_APP_PORT).register(docs, {
           description: "The port on which the servers receive requests from the load balancers",
           limits: "not 22, 920 or 9201; with `static`, also not 9202",
         }),
@@ -101,7 +103,8 @@ export const appServersSchema = z
           limits: "a valid group name that no other group uses",
         }),
         release: text("the path of a folder or an archive with the application", "./shop").optional().register(docs, {
-          description: "The folder or archive that `pulumi up` deploys, relative to the stack file",
+          description:
+            "The folder or archive that `pulumi up` deploys, relative to the stack file, or a [container image](containers.md)",
           default: "none: the servers run a sample application until you deploy manually",
           limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip`, `.war` or `.jar`",
         }),

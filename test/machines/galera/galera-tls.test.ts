@@ -8,7 +8,7 @@ import { bundleFiles } from "../../../core/render/bundle";
 import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { RUNTIMES } from "../../../core/tiers/app/runtimes";
+import { FOLDER_RUNTIMES } from "../../support/samples";
 import type { DatabaseTlsLevel } from "../../../core/tiers/database/tls";
 import { countLostWrites } from "../../support/monitors/writes";
 import { bootApp, allowSampleApp } from "../harness/apps";
@@ -138,7 +138,7 @@ test("during a certificate rotation, clients can trust either CA, and a node can
   assert.deepEqual([await queryAsClient("SELECT 1", 1), await queryAsClient("SELECT 1", 2)], ["1", "1"]);
 });
 
-for (const runtime of Object.keys(RUNTIMES))
+for (const runtime of FOLDER_RUNTIMES)
   test(`during a certificate rotation, the ${runtime} sample connects with the old or new CA, but no other`, async (t) => {
     cluster.otherKeys = { appServers: { app: { runtime } } };
     const { plan } = cluster;

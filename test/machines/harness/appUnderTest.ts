@@ -5,6 +5,7 @@ import { readReleases } from "../../../clients/readReleases";
 import { planAppGroupSettings } from "../../../core/plan/existing";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
+import { renderSharedFolderFiles } from "../../../core/tiers/app/render/sharedFolders";
 import { mountAptArchive } from "../../cloud/examples/packageMirror";
 import { temporaryFolder } from "../../support/folder";
 import { dualStack, type RawStack, specOf } from "../../support/specs";
@@ -23,6 +24,8 @@ export const DEFAULT_HEALTH_CHECK = { services: { web: { https: 443, certificate
 export class AppUnderTest {
   /** Other top-level keys of the stack file, such as {@link DEFAULT_HEALTH_CHECK}. */
   stack: RawStack = {};
+  /** The size of the last archive that was uploaded. */
+  uploadedKib = 0;
 
   private constructor(
     readonly machine: Machine,
@@ -59,12 +62,18 @@ export class AppUnderTest {
         { password: "a password of the tests" },
         keys["secrets"] as Record<string, string> | undefined,
       );
-      assertDone(await uploadRelease(this.machine, release));
+      const upload = await uploadRelease(this.machine, release);
+      assertDone(upload);
+      this.uploadedKib = upload.packedKib;
       assertDone(await this.machine.push("app-server", "secrets", bundleFiles(secrets)));
       return await this.machine.push(
         "app-server",
         "files",
-        bundleFiles(appFiles({ ...node, release: release.path }, spec.services)),
+        bundleFiles([
+          ...appFiles({ ...node, release: release.path }, spec.services),
+          // See installFakeNfs.ts.
+          ...renderSharedFolderFiles(node, { storage: { vip: "198.51.100.201" } }),
+        ]),
       );
     } finally {
       folder.remove();

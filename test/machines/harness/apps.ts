@@ -38,11 +38,18 @@ export async function bootApp(site: Site, name: string, { internal, runtime }: A
   return machine;
 }
 
-export async function pushApp(machine: Machine, node: App, files = bundleFiles(appFiles(node))): Promise<ShellResult> {
+export async function pushApp(
+  machine: Machine,
+  node: App,
+  files = bundleFiles(appFiles(node)),
+  environment: Record<string, string> = {},
+): Promise<ShellResult> {
   const secrets = await machine.push(
     "app-server",
     "secrets",
-    bundleFiles(renderAppServerSecretFiles({ password: "a password of the tests" })),
+    bundleFiles(
+      renderAppServerSecretFiles({ password: "a password of the tests" }, environment, { registry: node.registry }),
+    ),
   );
   return secrets.code === 0 ? machine.push("app-server", "files", files) : secrets;
 }

@@ -91,9 +91,10 @@ export class DeploySite {
   async pushApps(): Promise<void> {
     // The site has no database, for which a migration would wait.
     const plan = { ...this.plan(this.apps.length), database: undefined } as Plan;
+    const secrets = this.group["secrets"] as Record<string, string> | undefined;
     this.pushed = plan.appServers.map((node) => ({ id: node.id, files: renderAppServerFiles(plan, node, SAMPLES) }));
     for (const [index, node] of plan.appServers.entries())
-      assertDone(await pushApp(this.apps[index]!, node, bundleFiles(this.pushed[index]!.files)));
+      assertDone(await pushApp(this.apps[index]!, node, bundleFiles(this.pushed[index]!.files), secrets));
   }
 
   /** Runs a program as the developer, with the key `ci` and no other settings in the environment. */

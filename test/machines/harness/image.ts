@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { execOrThrow } from "../../../clients/exec";
 import { LAB_SCRIPT } from "../../../clients/lab/lab";
-import { RUNTIMES } from "../../../core/tiers/app/runtimes";
+import { FOLDER_RUNTIMES } from "../../support/samples";
 
 const CHOSEN_RELEASE = (["debian-12", "debian-13"] as const).find((each) => each === process.env["HA_CLUSTER_IMAGE"]);
 
@@ -41,7 +41,7 @@ export async function buildImage(release: string): Promise<void> {
  */
 export async function bareImage(): Promise<string> {
   const { scripts } = readNodeFiles();
-  const packageScripts = Object.keys(RUNTIMES).map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);
+  const packageScripts = FOLDER_RUNTIMES.map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);
   const packages = await execOrThrow("sh", ["-c", `app_database_driver() { echo "$1"; }\n${packageScripts.join("")}`]);
   const args = [
     HOST_RELEASE === "debian-12" ? "bookworm" : "trixie",

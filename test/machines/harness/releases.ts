@@ -20,12 +20,14 @@ export async function uploadRelease(
   machine: Machine,
   { path, archive }: Release,
   kib = archive!.kib,
-): Promise<ShellResult> {
-  const packed = await archive!.packed();
-  await machine.run("cd && base64 -d >.ha-cluster-release", readFileSync(packed.path).toString("base64"));
+): Promise<ShellResult & { packedKib: number }> {
   const name = path.replace("releases/", "");
+  const listLayers = async (): Promise<string[]> =>
+    (await machine.output(`/opt/ha-cluster/release-room.sh ${name} ${kib} ${kib} upload`)).match(/\w{64}/g) ?? [];
+  const packed = await (archive!.packedWithout?.(await listLayers()) ?? archive!.packed());
+  await machine.run("cd && base64 -d >.ha-cluster-release", readFileSync(packed.path).toString("base64"));
   const args = `${name} ${archive!.kind} ${packed.sha256} ${kib} .ha-cluster-release`;
-  return machine.run(`cd && /opt/ha-cluster/bring-release.sh ${args}`);
+  return { ...(await machine.run(`cd && /opt/ha-cluster/bring-release.sh ${args}`)), packedKib: packed.kib };
 }
 
 export const pushRelease = (machine: Machine, node: App, { path }: Release, port = node.port): Promise<ShellResult> =>

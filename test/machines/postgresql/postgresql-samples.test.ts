@@ -4,7 +4,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
-import { RUNTIMES } from "../../../core/tiers/app/runtimes";
+import { FOLDER_RUNTIMES } from "../../support/samples";
 import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
 import { bootApp, allowSampleApp } from "../harness/apps";
 import { assertDone } from "../harness/databases";
@@ -26,7 +26,7 @@ test("the readiness probe for migrations detects PostgreSQL", async () => {
   await cluster.runAsClient("/opt/ha-cluster/ask.sh greets $DATABASE_HOST $DATABASE_PORT 5");
 });
 
-for (const runtime of Object.keys(RUNTIMES))
+for (const runtime of FOLDER_RUNTIMES)
   test(`the ${runtime} sample application creates its PostgreSQL table and keeps the newest 100,000 rows`, async (t) => {
     cluster.otherKeys = { appServers: { app: { runtime } } };
     const { plan } = cluster;

@@ -268,3 +268,21 @@ test("a release with files of a Pulumi project is refused, unless they are exclu
   const { problems, warnings } = await read("mixed", { ...NOTHING_DEPLOYED, releases: (await read("mixed")).releases });
   assert.deepEqual([problems.length, warnings.length], [0, 1]);
 });
+
+test("the preview names an image's digest, and an unreachable registry blocks only a new reference", async () => {
+  const digest = `sha256:${"a".repeat(64)}`;
+  const pinned = (await read(`ghcr.io/acme/shop@${digest}`, NOTHING_DEPLOYED, { runtime: "container" })).releases;
+  assert.match(
+    describeReleaseChanges(pinned, {})[0]!,
+    /^app: deploys releases\/shop-\w+ \(ghcr.io\/acme\/shop@sha256:a{64}\)$/,
+  );
+
+  const from = "127.0.0.1:1/acme/shop:1.2";
+  const spec = specOf(dualStack({ appServers: { app: { runtime: "container", release: from } } }));
+  const resolve = (releases = {}) =>
+    readReleases(spec, createPlan(spec), folder, { ...NOTHING_DEPLOYED, releases }, {});
+  assert.match((await resolve()).problems[0]!.cause, /^cannot be resolved: cannot reach 127\.0\.0\.1:1/);
+  const kept = await resolve({ app: { from, path: "releases/shop-1", files: "" } });
+  assert.deepEqual([kept.problems, kept.releases["app"]!.path], [[], "releases/shop-1"]);
+  assert.match(kept.warnings[0]!.cause, /so the servers keep releases\/shop-1/);
+});

@@ -4,6 +4,7 @@
 #
 #   status [heartbeat]      prints the releases, and "unsettled" if this server should switch before the others. With
 #                           "heartbeat", the client offers to send empty lines, and the server accepts with that word
+#   resolve IMAGE           prints the digest that a registry has for a tag
 #   install PREFIX          turns the upload into a release, and prints its name
 #   stage RELEASE COMMIT    builds the release or copies its build, and records its origin
 #   copy RELEASE COMMIT     like stage, but never builds; only for servers whose status has a "platform"
@@ -82,11 +83,12 @@ require_plain_name() { case $1 in '' | [!A-Za-z0-9]* | *[!A-Za-z0-9._@+-]*) fail
 
 run_session_step() {
     if [ "$1" != status ]; then
-        require_plain_name "$2"
+        if [ "$1" = resolve ]; then require_plain_name "$(printf %s "$2" | tr /: __)"; else require_plain_name "$2"; fi
         logger -t ha-deploy -- "$deployer: $1 $2"
     fi
     case $1 in
     status) print_server_status ;;
+    resolve) app_run_optional_hook resolve_image "$2" ;;
     install) install_upload "$2" ;;
     stage | copy)
         require_plain_name "$3"

@@ -145,4 +145,5 @@ release_prune_old() {
         [ ! -d "$APP_ROOT/releases/$name" ] || echo "$name"
     done <"$UPLOADED_RELEASES_FILE" >"$UPLOADED_RELEASES_FILE.new"
     mv "$UPLOADED_RELEASES_FILE.new" "$UPLOADED_RELEASES_FILE"
+    app_run_optional_hook prune_releases
 }

@@ -8,7 +8,10 @@ PLACEHOLDER_DROP_IN=/etc/systemd/system/app.service.d/placeholder.conf
 PLACEHOLDER_WORKER_DROP_IN=/etc/systemd/system/app-worker-.service.d/placeholder-worker.conf
 PLACEHOLDER_JOB_DROP_IN=/etc/systemd/system/app-job-.service.d/placeholder-job.conf
 
-is_placeholder_needed() { [ -e "$DEPLOY_KEYS_FILE" ] && [ "$(readlink "$CURRENT_LINK")" = "$SAMPLE_RELEASE" ]; }
+# It also stands in for a runtime that has no sample application.
+is_placeholder_needed() {
+    [ "$(readlink "$CURRENT_LINK")" = "$SAMPLE_RELEASE" ] && { [ -e "$DEPLOY_KEYS_FILE" ] || [ -e "$CURRENT_LINK/placeholder" ]; }
+}
 
 # The checksum restarts the placeholder when the health checks change.
 render_placeholder_drop_in() {

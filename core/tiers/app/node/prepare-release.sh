@@ -151,6 +151,7 @@ discard_release_build() {
 
 # prepare_release_folders RELEASE_DIR: creates the release's shared and writable folders.
 prepare_release_folders() {
+    app_run_optional_hook prepare_release "$1"
     shared_link_release "$1"
     prepare_writable_folders "$1"
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
 # release-room.sh NAME PACKED KIB FILE: checks that there is enough disk space for a release, before it is uploaded as
-# FILE. Read-only.
+# FILE. Read-only. Prints "layer SHA256" for each part of a running image, which the upload can then omit.
 #
 #   PACKED  the size of FILE in KiB; 0 if it is already uploaded
 #   KIB     the unpacked size of /srv/app/releases/NAME
@@ -31,3 +31,4 @@ shortfall=$({
 [ -z "$shortfall" ] || fail "not enough disk space for the release: it needs $size KiB, plus $packed KiB for its archive, and $RESERVED_KIB KiB must stay free. On $(uname -n):
 $shortfall
 Free some space (du -sk $APP_ROOT/releases/* $file; apt-get clean; journalctl --vacuum-size=50M) or enlarge the disk, then run ${RETRY_COMMAND:-pulumi up} again"
+[ "$packed" -eq 0 ] || find "$CURRENT_LINK/.image/blobs" -type f -printf 'layer %f\n' 2>/dev/null || :

@@ -8,6 +8,9 @@
 #   NAME_prepare_startup prepares the server before the application starts
 #   NAME_check_release   fails and prints the errors if the linked release does not load
 #   NAME_startup_errors  (optional) prints the cause of a failed start, if the last log lines do not show it
+#   NAME_prepare_release (optional) makes the release in the given folder ready to run, if it is not yet
+#   NAME_prune_releases  (optional) deletes what belonged to pruned releases
+#   NAME_resolve_image   (optional) prints the digest of the given image reference
 set -eu
 
 . "$HERE/app-user.sh"
@@ -49,6 +52,14 @@ app_runtime() {
     unit=$INCOMING/files$APP_UNIT
     [ -e "$unit" ] || unit=$APP_UNIT
     sed -n 's/^Description=Application (\([a-z]*\))$/\1/p' "$unit" 2>/dev/null || :
+}
+
+# app_run_optional_hook HOOK [ARGUMENT…]
+app_run_optional_hook() {
+    local hook
+    hook=$(app_runtime)_$1
+    shift
+    ! command -v "$hook" >/dev/null || "$hook" "$@"
 }
 
 # app_database_driver MARIADB_PACKAGE POSTGRESQL_PACKAGE: prints the driver package for this cluster's database engine.
@@ -139,6 +150,7 @@ $(recent_logs app-agent)"
     shared_unmount_unused_storage
     link_initial_release
     release_switch_to_configured
+    app_run_optional_hook prepare_release "$CURRENT_LINK"
     prepare_writable_folders "$CURRENT_LINK"
     "$(app_runtime)_prepare_startup"
     update_placeholder
@@ -282,7 +294,7 @@ app_failure_logs() {
     elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ] && [ "${APP_CHECK_RESULT#[1-5]}" = "$APP_CHECK_RESULT" ]; then
         echo "Check that the application listens on 0.0.0.0, on the port in \$PORT."
     fi
-    ! command -v "$(app_runtime)_startup_errors" >/dev/null || "$(app_runtime)_startup_errors"
+    app_run_optional_hook startup_errors
 }
 
 # app_run_in_release_dir COMMAND…: runs COMMAND in the current release's folder, without affecting the service.

@@ -78,6 +78,7 @@ shared_link_running_release() {
         app_drain
         systemctl stop app 'app-worker-*' 'app-election-*'
     fi
+    app_run_optional_hook prepare_release "$CURRENT_LINK"
     shared_link_release "$CURRENT_LINK"
 }
 

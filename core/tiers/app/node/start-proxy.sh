@@ -26,9 +26,10 @@ find "$CACHE_DIRECTORY" -mindepth 1 -delete
 start_nginx /etc/app/nginx.conf uploads.sock
 [ ! -e /etc/app/nginx-shared.conf ] || start_nginx /etc/app/nginx-shared.conf shared.sock
 
-until is_listening "sport = :$1 or sport = :$LISTEN_PORT"; do sleep 0.2; done
+# An image chooses its own port; see run-in-image.py.
+until APP_PORT=$(grep -s . /run/app-workers/port || echo "$1") && is_listening "sport = :$APP_PORT or sport = :$LISTEN_PORT"; do sleep 0.2; done
 if [ "$("$HERE/ask.sh" tcp "$LISTEN_ADDRESS" "$LISTEN_PORT" 1)" = open ]; then
-    echo "The application listens on port $LISTEN_PORT itself, so requests are not queued and \`static\` has no effect. Make it listen on \$PORT."
+    echo "The application listens on port $LISTEN_PORT itself, so requests are not queued and \`static\` has no effect. Make it listen on \$PORT, or change the group's \`port\`."
     exec sleep infinity
 fi
 
@@ -37,7 +38,7 @@ REQUEST_LIMIT=$(cat /run/app-workers/for-requests 2>/dev/null || echo 22)
 QUEUE_LIMIT=$((REQUEST_LIMIT > 25 ? REQUEST_LIMIT * 20 : 500))
 free_bytes=$(($(stat --file-system -c '%a * %S' "$CACHE_DIRECTORY")))
 SPOOL_FILE_LIMIT=$((free_bytes / 8 < MAX_SPOOLED_BYTES ? free_bytes / 8 : MAX_SPOOLED_BYTES))
-export REQUEST_LIMIT QUEUE_LIMIT SPOOL_FILE_LIMIT
+export APP_PORT REQUEST_LIMIT QUEUE_LIMIT SPOOL_FILE_LIMIT
 
 start_helper "$HERE/limit-spool.pl" "$CACHE_DIRECTORY" "$RUNTIME_DIRECTORY/admin.sock"
 exec haproxy -db -f /etc/app/haproxy.cfg

@@ -23,7 +23,7 @@ static_validate_config() {
     app_disable_default_service nginx
     validate_has_staged_file $STATIC_HAPROXY_CONFIG || return 0
     app_disable_default_service haproxy
-    validate_with_command haproxy env LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 REQUEST_LIMIT=1 QUEUE_LIMIT=1 SPOOL_FILE_LIMIT=1 \
+    validate_with_command haproxy env APP_PORT=1 LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 REQUEST_LIMIT=1 QUEUE_LIMIT=1 SPOOL_FILE_LIMIT=1 \
         haproxy -c -f "$VIEW$STATIC_HAPROXY_CONFIG"
 }
 

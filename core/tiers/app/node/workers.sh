@@ -84,7 +84,7 @@ is_worker_outdated() {
     local path="$WORKER_UNIT_PREFIX$1.service"
     # shellcheck disable=SC2046 # one word per path
     [ -n "$RELEASE_SWITCHED" ] || is_worker_stopped "$1" ||
-        file_changed "$path" "$path.d/environment.conf" '/etc/app/*.ini' "$APP_ENV" "$APP_PACKAGES_FILE" $(app_startup_env_files)
+        file_changed "$path" "$path.d/environment.conf" '/etc/app/*.ini' '/etc/app/*.json' "$APP_ENV" "$APP_PACKAGES_FILE" $(app_startup_env_files)
 }
 
 is_worker_election_decided() { is_worker_assigned "$1" || [ -e "$ELECTION_MARKER_PREFIX$1/standby" ]; }

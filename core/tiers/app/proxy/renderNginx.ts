@@ -1,4 +1,5 @@
 import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS } from "../runtime";
+import { getAppRuntime } from "../runtimes";
 import { listStaticFolders } from "../staticFiles";
 import { PROXY_ERROR_HEADER, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings";
 
@@ -14,7 +15,7 @@ export function renderMainNginx(node: ProxySettings): string {
   return `${renderCommonSettings("nginx", "auto", node)}
     server {
         listen unix:${PROXY_RUNTIME_FOLDER}/static.sock backlog=4096;
-${renderLocations(node)}    }
+${renderSymlinkRule(node, "on")}${renderLocations(node)}    }
 
     server { listen unix:${PROXY_RUNTIME_FOLDER}/uploads.sock backlog=4096;
         proxy_request_buffering on;
@@ -41,9 +42,14 @@ export function renderSharedNginx(node: ProxySettings): string {
     server {
         listen unix:${PROXY_RUNTIME_FOLDER}/shared.sock backlog=4096;
         # A missing file is never cached. So while the storage pauses, requests wait here instead of in the application.
-${probes.join("")}${renderLocations(node)}    }
+${renderSymlinkRule(node, "if_not_owner")}${probes.join("")}${renderLocations(node)}    }
 }
 `;
+}
+
+/** An image's symlinks would lead to the server's files. The application gets those requests, and resolves them itself. */
+function renderSymlinkRule(node: ProxySettings, rule: "on" | "if_not_owner"): string {
+  return getAppRuntime(node).runsImages ? `        disable_symlinks ${rule};\n` : "";
 }
 
 function renderLocations(node: ProxySettings): string {

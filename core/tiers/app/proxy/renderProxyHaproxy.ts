@@ -191,12 +191,12 @@ function renderFolderRules(node: ProxySettings): Line[] {
 }
 
 function renderAppBackends(node: ProxySettings, { queue, server: serverTimeout }: ProxyTimeouts): string[] {
-  const { hasWebServer } = getAppRuntime(node);
+  const { hasWebServer, runsImages } = getAppRuntime(node);
   const { internal, port } = PROXIED_APP_ENDPOINT;
   // Applications may grant privileges to clients on the loopback address. Those with `static` expect their proxy there.
   const source = servesStaticFiles(node) ? "" : ' source "${LISTEN_ADDRESS}"';
   // 0.0.0.0 stands for the address that `set-dst` selected.
-  const server = `server app ${hasWebServer ? "0.0.0.0" : internal}:${port}${source}`;
+  const server = `server app ${hasWebServer ? "0.0.0.0" : internal}:${runsImages ? '"${APP_PORT}"' : port}${source}`;
   const close = !hasKnownKeepAlive(node) && "option http-server-close";
   // An event loop has no workers to run out of, and any request may turn out to be a stream or a long poll.
   const hasQueue = !(isEventDriven(node) && node.capacity.isAutoSized);

@@ -42,7 +42,7 @@ EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
 ${isProxied ? `EnvironmentFile=${PROXIED_APP_ENVIRONMENT_FILE}\n` : ""}${sized}Restart=on-failure
 RestartSec=2
-${renderSystemdSandbox()}
+${renderSystemdSandbox(getAppRuntime(app).sandboxOverrides)}
 [Install]
 WantedBy=multi-user.target
 `;
@@ -125,6 +125,7 @@ export function renderAppHelperUnits(app: PlannedAppServer): ConfigFile[] {
     ),
     HAPROXY_AGENT_UNIT_FILE,
     ...renderProxyFiles(app),
+    ...(getAppRuntime(app).renderHelperFiles?.(app) ?? []),
     ...(app.databaseShare === undefined ? [] : [file(DATABASE_SHARE_FILE, `${app.databaseShare}\n`)]),
   ];
 }

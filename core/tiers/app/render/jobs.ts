@@ -6,6 +6,7 @@ import { METRICS_PORT } from "../../../plan/haproxy";
 import type { Plan } from "../../../plan/plan";
 import type { AppServer } from "../../../plan/servers";
 import { HAPROXY_AGENT_PORT } from "../agent";
+import { getAppRuntime } from "../runtimes";
 import { APP_RESOURCE_LIMITS } from "./environment";
 import { renderWorkerElectionUnits } from "./workers";
 
@@ -51,10 +52,11 @@ SyslogLevel=notice
  * Each `PROPERTY` line is a systemd directive for the transient unit that runs a job's command. Each `NAME_` line gives
  * the name under which the load balancers know a server.
  */
-function renderJobSettings({ loadBalancers, appServers }: Plan, { group, singletonWorkers }: AppServer): string {
+function renderJobSettings({ loadBalancers, appServers }: Plan, node: AppServer): string {
+  const { group, singletonWorkers } = node;
   const members = singletonWorkers ? appServers.filter((server) => server.group === group) : [];
   const balancers = loadBalancers.map(({ internal }) => `${internal}:${METRICS_PORT}`).sort();
   return `AGENT_PORT=${HAPROXY_AGENT_PORT}
 BALANCERS=${balancers.join(" ")}
-${members.map(({ internal, hostname }) => `NAME_${internal}=${hostname}\n`).join("")}${(renderSystemdSandbox() + APP_RESOURCE_LIMITS).replaceAll(/^.+/gm, "PROPERTY=$&")}`;
+${members.map(({ internal, hostname }) => `NAME_${internal}=${hostname}\n`).join("")}${(renderSystemdSandbox(getAppRuntime(node).sandboxOverrides) + APP_RESOURCE_LIMITS).replaceAll(/^.+/gm, "PROPERTY=$&")}`;
 }

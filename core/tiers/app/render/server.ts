@@ -16,6 +16,7 @@ import {
   URL_TEMPLATES_FILE,
 } from "./environment";
 import { databaseUrlTemplates, storeUrlTemplates } from "../connectionUrls";
+import { REGISTRY_PASSWORD_VARIABLE, renderRegistryPasswordFile } from "../container/container";
 import { isTlsLevelAtLeast } from "../../database/tls";
 import {
   APP_OOM_POLICY_FILE,
@@ -141,9 +142,10 @@ function renderUrlTemplates(
 export function renderAppServerSecretFiles(
   account: DatabaseCredentials | undefined,
   environment: Readonly<Record<string, string>> = {},
-  { readsPasswordFile }: Pick<PlannedAppServer, "readsPasswordFile"> = {},
+  { readsPasswordFile, registry }: Pick<PlannedAppServer, "readsPasswordFile" | "registry"> = {},
 ): ConfigFile[] {
-  const variables = Object.entries(environment);
+  const secrets = Object.entries(environment);
+  const variables = secrets.filter(([name]) => !registry || name !== REGISTRY_PASSWORD_VARIABLE);
   const { database, user, password } = account ?? {};
   const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
   return [
@@ -151,7 +153,8 @@ export function renderAppServerSecretFiles(
       APP_DATABASE_CREDENTIALS_FILE,
       line("DATABASE_NAME", database) + line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password),
     ),
-    ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderEnvironmentVariables(variables))] : []),
+    ...(secrets.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderEnvironmentVariables(variables))] : []),
+    ...(registry ? [renderRegistryPasswordFile(environment[REGISTRY_PASSWORD_VARIABLE] ?? "")] : []),
     ...(readsPasswordFile && password !== undefined
       ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]
       : []),

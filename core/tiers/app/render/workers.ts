@@ -16,8 +16,8 @@ WantedBy=multi-user.target
  * folder. workers.sh starts them, or elect-worker.sh if they are singletons.
  */
 export function renderWorkerUnits(node: AppServer): ConfigFile[] {
-  const { environmentDirective = "" } = getAppRuntime(node);
-  const wrapper = hasBuildStep(node) ? `${APP_EXEC_SCRIPT} ` : "";
+  const { environmentDirective = "", runsImages, sandboxOverrides } = getAppRuntime(node);
+  const wrapper = hasBuildStep(node) || runsImages ? `${APP_EXEC_SCRIPT} ` : "";
   return node.workers.map(([name, command]) => {
     const isSingleton = node.singletonWorkers?.includes(name);
     return file(
@@ -37,7 +37,7 @@ EnvironmentFile=/etc/ha-cluster/secrets/app.env
 ${environmentDirective}ExecStart=${wrapper}/bin/sh -c ${quoteSystemdArgument(command)}
 Restart=always
 RestartSec=2
-${renderSystemdSandbox()}${isSingleton ? "" : INSTALL_SECTION}`,
+${renderSystemdSandbox(sandboxOverrides)}${isSingleton ? "" : INSTALL_SECTION}`,
     );
   });
 }

@@ -34,7 +34,7 @@ const RUNTIME_DEPENDENCIES: Record<string, string[]> = {
 /** Packages that may update automatically: data, or code that stays loaded and that `ha-cluster patch` finds stale. */
 const AUTO_UPDATED_PACKAGES = ["libssl3", "libc6", "openssh-server", "linux-image-amd64", "media-types"];
 
-for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES))
+for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES).filter(([, each]) => !each.runsImages))
   test(`${name}: the runtime's packages are excluded from automatic updates, but only on servers that use the runtime`, () => {
     const script = join(ROOT, "core", "tiers", "app", name, `runtime-${name}.sh`);
     const needed = sh(`app_database_driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(

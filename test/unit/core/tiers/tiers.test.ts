@@ -27,9 +27,9 @@ test("no file outside core/tiers/ names a specific runtime, database engine or s
 });
 
 function grepTierNames(...elsewhere: string[]): string {
-  const names = [...Object.keys(RUNTIMES), ...Object.keys({ ...DATABASE_ENGINES, ...STORES }), "mariadb", "mysql"].join(
-    "|",
-  );
+  // A server can be a container too.
+  const runtimes = Object.keys(RUNTIMES).filter((name) => name !== "container");
+  const names = [...runtimes, ...Object.keys({ ...DATABASE_ENGINES, ...STORES }), "mariadb", "mysql"].join("|");
   const but = [...EXEMPT_PATHS, ...elsewhere].map((path) => `:!${path}`);
   const { status, stdout, stderr } = spawnSync(
     "git",
