@@ -114,7 +114,9 @@ test("the metrics show the applications' connections, a standby's lag and the si
   const before = await read();
   assert.deepEqual([before["connections"], before["connection_limit"]], [0, 197]);
   assert.ok(before["lag_bytes"]! < 1e6);
-  await cluster.sql(standby, "SELECT pg_wal_replay_pause()");
+  // Patroni would undo pg_wal_replay_pause().
+  const replayPid = await cluster.sql(standby, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
+  await cluster.servers[standby]!.output(`kill -STOP ${replayPid}`);
   await cluster.query("CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 20000)");
   const session = cluster.runAsClient(
     "PGPASSWORD=$DATABASE_PASSWORD psql -h $DATABASE_HOST -U $DATABASE_USER app -c 'SELECT pg_sleep(300)' || :",

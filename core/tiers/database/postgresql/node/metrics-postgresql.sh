@@ -4,7 +4,7 @@ set -eu
 
 . "$HERE/postgresql-ask.sh"
 
-# The superuser has reserved connections. The lag is in bytes, because replay_lag stands still while a standby is stuck.
+# The superuser has reserved connections. The lag is in bytes, like the limit in the read port's health check.
 print_postgresql_health_metrics() {
     local name value
     [ -e "$PG_SETTINGS_FILE" ] || return 0
