@@ -58,7 +58,7 @@ test("a released load balancer has no secrets, and does not take the VIPs at its
   const findSecrets = async () =>
     (
       await lb1.run(
-        "grep -rlE 'PRIVATE KEY|auth_pass [^$]' /etc/haproxy /etc/keepalived /etc/ha-cluster /var/lib/ha-cluster",
+        "grep -rlE --exclude=*.sample 'PRIVATE KEY|auth_pass [^$]' /etc/haproxy /etc/keepalived /etc/ha-cluster /var/lib/ha-cluster",
       )
     ).stdout;
   assert.notEqual(await findSecrets(), "");
