@@ -80,7 +80,7 @@ describe("a cluster with PostgreSQL", () => {
     const url = (await asApplication("echo $DATABASE_URL")).trim();
     const logIn = (database: string) =>
       asApplication(`psql -Xwt ${url.replace(/\w+$/, database)} -c 'SELECT 7' 2>&1 || :`);
-    assert.match(await logIn("blog"), /^ +7$/m);
+    assert.equal((await logIn("blog")).trim(), "7");
     assert.match(await logIn("app"), /permission denied for database/);
 
     file.set("appServers.app.database", "app");
