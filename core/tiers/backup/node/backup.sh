@@ -297,6 +297,7 @@ case "${1-} $#" in
     ;;
 'upgrade '*) call_backup_hook "$@" ;;
 'export '*)
+    command -v export_database >/dev/null || fail "Only SQL databases can be exported."
     shift
     export_database "$@"
     ;;

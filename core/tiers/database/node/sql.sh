@@ -9,20 +9,20 @@
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
-ENGINE=$1 DATABASE=$2 ACCOUNT=$3 INPUT=$4
+SQL_ENGINE=$1 DATABASE=$2 ACCOUNT=$3 INPUT=$4
 shift 4
 . "$HERE/common.sh"
 . "$HERE/database-users.sh"
 # shellcheck source=/dev/null
-. "$HERE"/sql-"$ENGINE".sh
+. "$HERE"/sql-"$SQL_ENGINE".sh
 
-APP_USER=$(setting "/etc/ha-cluster/$ENGINE" DATABASE_USER)
+APP_USER=$(setting "/etc/ha-cluster/$SQL_ENGINE" DATABASE_USER)
 
 # Prints the account of the database's applications, or else the first user that can write to it. What the operator
 # creates is then usable by them.
 find_default_user() {
     local user
-    [ "$DATABASE" != "$(setting "/etc/ha-cluster/$ENGINE" DATABASE)" ] || { echo "$APP_USER" && return; }
+    [ "$DATABASE" != "$(setting "/etc/ha-cluster/$SQL_ENGINE" DATABASE)" ] || { echo "$APP_USER" && return; }
     for user in "${DATABASE}_owner" $(users_setting USERS); do
         case " $(users_setting "WRITES_$user") " in *" $DATABASE "*) echo "$user" && return ;; esac
     done
@@ -55,4 +55,4 @@ case $SQL_USER in
 esac
 [ "$INPUT" = terminal ] || read_script_from_gzip
 export LC_ALL=C.UTF-8
-"${ENGINE}_sql_client" "$SQL_USER" "$PASSWORD" "$@"
+"${SQL_ENGINE}_sql_client" "$SQL_USER" "$PASSWORD" "$@"
