@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import { EnvHttpProxyAgent, fetch, type Response } from "undici";
+import { Agent, fetch, ProxyAgent, type Response } from "undici";
 import { DEFAULT_REGISTRY, type ImageReference } from "../../core/tiers/app/container/imageReference";
+import { selectProxy } from "../openstack/selectProxy";
 
 export interface RegistryLogin {
   user: string;
@@ -19,7 +20,9 @@ const TIMEOUT_MS = 30_000;
 export async function resolveImageDigest(reference: ImageReference, login?: RegistryLogin): Promise<string> {
   const { host, repository, tag } = reference;
   const url = `https://${host === DEFAULT_REGISTRY ? "registry-1.docker.io" : host}/v2/${repository}/manifests/${tag}`;
-  const dispatcher = new EnvHttpProxyAgent();
+  const { HTTPS_PROXY, https_proxy, NO_PROXY, no_proxy } = process.env;
+  const proxy = selectProxy(new URL(url), { https: HTTPS_PROXY || https_proxy, exceptions: NO_PROXY || no_proxy });
+  const dispatcher = proxy ? new ProxyAgent(proxy.href) : new Agent();
   const request = (method: string, target: string | URL, authorization?: string): Promise<Response> =>
     fetch(target, {
       method,

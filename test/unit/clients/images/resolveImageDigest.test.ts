@@ -6,7 +6,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { execOrThrow } from "../../../../clients/exec";
+import { exec } from "../../../../clients/exec";
 import { TYPESCRIPT_LOADER } from "../../../../clients/project";
 import { temporaryFolder } from "../../../support/folder";
 
@@ -42,10 +42,11 @@ test("a tag is resolved with a token, as at Docker Hub and GitHub", async (t) =>
   const script = `const { resolveImageDigest } = require(${JSON.stringify(join(__dirname, "../../../../clients/images/resolveImageDigest.ts"))});
     const resolve = (tag, password) => resolveImageDigest({ host: "${host}", repository: "acme/shop", tag }, password && { user: "ann", password }).catch((error) => error.message);
     Promise.all([resolve("1.2", "right"), resolve("9", "right"), resolve("1.2", "wrong"), resolve("1.2")]).then((all) => console.log(all.join("\\n")));`;
-  const output = await execOrThrow(process.execPath, ["--require", TYPESCRIPT_LOADER, "-e", script], {
+  const { stdout, stderr } = await exec(process.execPath, ["--require", TYPESCRIPT_LOADER, "-e", script], {
     env: { NODE_EXTRA_CA_CERTS: pem },
   });
-  assert.deepEqual(output.trim().split("\n"), [
+  assert.equal(stderr, "");
+  assert.deepEqual(stdout.trim().split("\n"), [
     DIGEST,
     `${host} has no image acme/shop with the tag 9`,
     `${host} refuses access to acme/shop as ann`,
