@@ -19,6 +19,8 @@ const EXEMPT_PATHS = [
   // These describe software that ha-cluster need not manage: any backend's URLs, and an operator's own check scripts.
   "core/render/pathAliases.ts",
   "operations/adopt/extractSecrets.ts",
+  // Looks for the data of software that somebody else installed.
+  "core/scripts/preflight/empty-host.sh",
 ];
 
 test("no file outside core/tiers/ names a specific runtime, database engine or store", () => {
