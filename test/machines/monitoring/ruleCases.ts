@@ -265,7 +265,7 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     "DatabaseDiskFull",
     4,
     { "problem.*db1.*reserve": "1" },
-    {},
+    { datacenter: "dc1", server: "db1" },
     "The database on db1 is out of disk space: writes are refused",
   ],
   [
