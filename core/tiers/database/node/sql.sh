@@ -9,10 +9,10 @@
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
-SQL_ENGINE=$1 DATABASE=$2 ACCOUNT=$3 INPUT=$4
-shift 4
 . "$HERE/common.sh"
 . "$HERE/database-users.sh"
+SQL_ENGINE=$1 DATABASE=$2 ACCOUNT=$3 INPUT=$4
+shift 4
 # shellcheck source=/dev/null
 . "$HERE"/sql-"$SQL_ENGINE".sh
 
