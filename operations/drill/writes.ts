@@ -156,7 +156,10 @@ export async function findWriterServer(
     throw new Error(
       `No fault was injected: ${balancer} reports no writer for ${tier.name}. For the cause, run: ha-cluster verify`,
     );
-  const services = tier.daemons.filter(({ unit, runMode }) => runMode === "always" && unit.endsWith(".service"));
+  // A daemon that requires a file may not be installed.
+  const services = tier.daemons.filter(
+    ({ unit, runMode, requiresFile }) => runMode === "always" && unit.endsWith(".service") && !requiresFile,
+  );
   return { machine, units: services.map(({ unit }) => unit) };
 }
 
