@@ -15,6 +15,7 @@ import {
 } from "../../../support/mockCloud";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
+import { minimalStoreConfig } from "../../../support/vendors";
 import type { StateResource } from "../../../../core/state/resources";
 
 before(installCloudMocks);
@@ -43,21 +44,20 @@ test("a lost database can be recreated at any stage of an OS upgrade, but never 
     }
 });
 
-test("Galera can upgrade to Debian 13 but not downgrade once two nodes have; PostgreSQL and stores cannot upgrade", async () => {
+test("Galera can upgrade to Debian 13 but not downgrade once two nodes have", async () => {
   setMockImages(BOOKWORM, TRIXIE);
   assert.deepEqual(await findCloudProblems({ image: "next", mayReplace: ALL }), []);
   assert.deepEqual(problemPaths(await findCloudProblems({ mayReplace: ALL }, upgraded(ALL.slice(1)))), [
     "database.image",
   ]);
-  for (const [keys, id, path] of [
-    [{ database: { engine: "postgresql" } }, "db-dc3", "database.image"],
-    [{ stores: { redis: {} } }, "redis-dc3", "stores.redis.image"],
-  ] as const) {
-    const state = stateOf(createPlan(specOf(dualStack(keys))));
-    assert.deepEqual(problemPaths(await findCloudProblems({ ...keys, image: "next", mayReplace: [id] }, state)), [
-      path,
-    ]);
-  }
+});
+
+test("a store that has no upgrade keeps its Debian release", async () => {
+  setMockImages(BOOKWORM, TRIXIE);
+  const keys = { stores: { elasticsearch: minimalStoreConfig("elasticsearch") } };
+  const state = stateOf(createPlan(specOf(dualStack(keys))));
+  const problems = await findCloudProblems({ ...keys, image: "next", mayReplace: ["elasticsearch-dc3"] }, state);
+  assert.deepEqual(problemPaths(problems), ["stores.elasticsearch.image"]);
 });
 
 test("an OS upgrade warns that it is irreversible, and a newer image of the same release does not", async () => {
