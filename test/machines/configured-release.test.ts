@@ -42,7 +42,9 @@ after(() => {
 
 async function readRelease(path: string): Promise<Release> {
   const nothing = { servers: [], releases: {}, uploadedReleases: {} };
-  const groups = { appServers: [{ name: "app", release: path }] } as unknown as Parameters<typeof readReleases>[0];
+  const groups = { appServers: [{ name: "app", runtime: "python", release: path }] } as unknown as Parameters<
+    typeof readReleases
+  >[0];
   const { releases, problems } = await readReleases(groups, { appServers: [] }, folder, nothing);
   assert.deepEqual(problems, []);
   return releases["app"]!;
