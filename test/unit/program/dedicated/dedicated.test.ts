@@ -169,7 +169,7 @@ describe("shared storage", () => {
     ["an export without mayDelete", { storage: { nfs: "192.0.2.5:/export" } }, /copy the files/],
   ] as const)
     test(`refuses ${name}`, async () => {
-      const changed = { ...config(withDisks(OLD)), storage: undefined, ...changes };
+      const changed = { ...config(withDisks(OLD)), storage: "storage" in changes ? changes.storage : undefined };
       const defined = JSON.parse(JSON.stringify(changed)) as RawStack;
       assert.match((await runProgram(program, { config: defined, state, isPreview: true })).error ?? "", error);
     });
