@@ -80,3 +80,11 @@ test("the behavior stays the same after a deployment, a backup and a restore", a
   await target.restore(id, { discard: true, skipTestRestore: false });
   await assertOriginalBehavior();
 });
+
+test("a backup is restored although a child table inherited a column after its own", async () => {
+  const create = `CREATE TABLE parent (a int); CREATE TABLE child (c int) INHERITS (parent); ALTER TABLE parent ADD b int;
+INSERT INTO child (a, b, c) VALUES (1, 2, 3)`;
+  assert.equal(await target.query(create), "");
+  await target.restore((await target.deployAndBackUp()).id, { discard: true, skipTestRestore: false });
+  assert.equal(await target.query("SELECT a, b, c FROM child"), "1|2|3");
+});

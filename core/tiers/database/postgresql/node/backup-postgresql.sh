@@ -172,7 +172,7 @@ postgresql_adapt_dump() {
     }"
 }
 
-postgresql_checksum_tables() { "$HERE/table-sums.pl" "$DUMP_TRAILER" '^COPY (.+?) (?:\(.*\))? ?FROM stdin;$' '^(.*)$' '^\\\.$'; }
+postgresql_checksum_tables() { "$HERE/table-sums.pl" "$DUMP_TRAILER" '^COPY (.+?) (?:\((.*)\))? ?FROM stdin;$' '^(.*)$' '^\\\.$'; }
 
 postgresql_has_database() { [ -n "$(postgresql_admin_query "SELECT 1 FROM pg_database WHERE datname = '$1'")" ]; }
 

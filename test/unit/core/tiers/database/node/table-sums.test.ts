@@ -8,7 +8,7 @@ import { scaledRunCount, fc } from "../../../../../support/randomCases";
 const SCRIPT = join(ROOT, "core/tiers/database/node/table-sums.pl");
 
 function computeTableChecksums(dump: string): string | undefined {
-  const { status, stdout } = spawnSync("perl", [SCRIPT, "whole", "^table (.*)$", "^row (.*)$", "^end$"], {
+  const { status, stdout } = spawnSync("perl", [SCRIPT, "whole", "^table (\\S*) ?(.*)$", "^row (.*)$", "^end$"], {
     input: dump,
     encoding: "utf8",
   });
@@ -46,4 +46,13 @@ test("two dumps have equal checksums exactly if they have the same rows, countin
 test("rejects a dump that does not end with the end marker", () => {
   for (const dump of ["", dumpOf(["a"]).replace(/whole\n$/, ""), `${dumpOf(["a"])}more\n`])
     assert.equal(computeTableChecksums(dump), undefined);
+});
+
+test("the order of inherited columns does not matter, but the column of each value does", () => {
+  const sumOf = (columns: string, row: string) =>
+    computeTableChecksums(`INHERITS (parent);\ntable child ${columns}\nrow ${row}\nend\nwhole\n`);
+  const original = sumOf('a, "own, ""c""", b', "1\t3\t");
+  assert.match(original!, /^1 \w+ child\n$/);
+  assert.equal(sumOf('a, b, "own, ""c"""', "1\t\t3"), original);
+  assert.notEqual(sumOf('a, b, "own, ""c"""', "1\t3\t"), original);
 });
