@@ -38,3 +38,8 @@ test("does not take an unreachable cloud for deleted servers", async () => {
   const advice = await adviseAfterRecovery("dev", CLUSTER, () => Promise.reject(new Error("no route")));
   assert.match(advice, /verify --repair/);
 });
+
+test("advises replace for wiped dedicated hosts, which verify --repair cannot log in to", async () => {
+  const machines = CLUSTER.machines.map((machine) => ({ ...machine, isDedicatedHost: true as const }));
+  assert.equal((await advise({ ...CLUSTER, machines }))[0], "ha-cluster replace HOST --stack dev");
+});
