@@ -150,6 +150,8 @@ export async function buildPulumiEnvironment(options: Omit<StackOptions, "name">
     ...toolchain,
     // The stack has its own key, and the official command plugin fails if this socket is stale.
     SSH_AUTH_SOCK: undefined,
+    // Pulumi reads this as --yes, and then refuses `refresh --preview-only`.
+    PULUMI_SKIP_CONFIRMATIONS: undefined,
     ...options.environment,
     ...(options.state === undefined ? {} : { PULUMI_BACKEND_URL: `file://${options.state}` }),
     ...(options.passphrase === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE: options.passphrase }),
