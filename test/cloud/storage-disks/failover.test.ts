@@ -4,10 +4,11 @@ import { after, before, describe, test } from "node:test";
 import { execOrThrow } from "../../../clients/exec";
 import { Lab, LAB_SCRIPT } from "../../../clients/lab/lab";
 import { until } from "../../../clients/poll";
-import { file } from "../../../core/base/file";
+import { type ConfigFile, file } from "../../../core/base/file";
 import { bundleFiles } from "../../../core/render/bundle";
 import { renderServerFiles } from "../../../core/render/files";
 import type { PlannedStorageServer } from "../../../core/plan/servers";
+import { renderSharedFolderFiles } from "../../../core/tiers/app/render/sharedFolders";
 import { renderStorageSecretFiles } from "../../../core/tiers/storage/render/files";
 import { formatDiskArguments, STORAGE_EXPORT_ROOT } from "../../../core/tiers/storage/storage";
 import { STORAGE_HOST_CHECKS } from "../../../program/dedicated/storageHostChecks";
@@ -28,6 +29,9 @@ const planWithDisks = (disk: unknown) =>
   planDedicatedHosts(
     stackOnDedicatedHosts({ customer: NAME, storage: { size: 1, disk }, appServers: { app: { shared: ["uploads"] } } }),
   );
+
+const formatWriteCommand = ({ path, text }: ConfigFile): string =>
+  `base64 -d >${path} <<END\n${Buffer.from(text).toString("base64")}\nEND\n`;
 
 describe("shared storage on the disks of dedicated hosts", () => {
   let plan = planWithDisks("/dev/disk/by-id/unknown");
@@ -71,9 +75,7 @@ describe("shared storage on the disks of dedicated hosts", () => {
       ]),
     ]);
     const scripts = Object.entries(readScripts("storage")).map(([name, text]) => file(`/opt/ha-cluster/${name}`, text));
-    const install = scripts.map(
-      ({ path, text }) => `base64 -d >${path} <<END\n${Buffer.from(text).toString("base64")}\nEND\n`,
-    );
+    const install = scripts.map(formatWriteCommand);
     await Promise.all(
       listHosts().map(async ({ hostname }) => {
         await waitOnServer(hostname, "test -e /run/cloud-init/result.json && touch /etc/cloud/cloud-init.disabled");
@@ -128,6 +130,20 @@ describe("shared storage on the disks of dedicated hosts", () => {
       `ip address add ${address}/32 dev eth0 && ip route add ${vip} dev eth0 src ${address} &&
         mount -t nfs4 -o hard,timeo=50 ${vip}:${STORAGE_EXPORT_ROOT}/app /mnt && echo before >/mnt/file && sync /mnt/file`,
     );
+  });
+
+  test("an application server's scripts mount that export as `storage.nfs`", async () => {
+    const files = renderSharedFolderFiles(plan.appServers[0]!, { nfsExport: `${vip}:${STORAGE_EXPORT_ROOT}/app` });
+    await run(
+      client,
+      "sh -e",
+      `${files.map(formatWriteCommand).join("")}systemctl daemon-reload
+      . /opt/ha-cluster/common.sh
+      ${readScripts("app-server")["shared-folders.sh"]!}
+      prepare_group_folder && try_shared_mount && runuser -u www-data -- touch $SHARED_MOUNT_POINT/upload
+      systemctl stop $SHARED_UNIT.mount && rm ${files.map(({ path }) => path).join(" ")}`,
+    );
+    assert.equal(await lab.sshOrThrow(client, "stat -c %U /mnt/app/upload"), "www-data\n");
   });
 
   test("the primary loses power, the other data node takes over, and the crashed disk is kept", async () => {
