@@ -15,6 +15,7 @@ import { SAMPLES } from "../../support/samples";
 import { PASSWORD } from "../backups/backupHost";
 import { BackupSite, parseBackupId } from "../backups/backupSite";
 import { assertDone } from "../harness/databases";
+import { findImage, POSTGRESQL_VERSION } from "../harness/image";
 import { runSyncOrThrow } from "../harness/shell";
 import type { Site } from "../harness/site";
 
@@ -66,6 +67,10 @@ export class ImportSite extends BackupSite {
     const folder = temporaryFolder();
     const file = join(folder.path, "dump");
     writeFileSync(file, contents);
+    // An archive needs a pg_restore as new as its pg_dump, which the host may lack.
+    const pgRestore = `exec chroot ${findImage()} /usr/lib/postgresql/${POSTGRESQL_VERSION}/bin/pg_restore "$@"`;
+    writeFileSync(join(folder.path, "pg_restore"), `#!/bin/sh\n${pgRestore}\n`, { mode: 0o755 });
+    process.env["PATH"] = `${folder.path}:${process.env["PATH"]}`;
     const printed: string[] = [];
     await importDump(file, target, {
       replace: true,
