@@ -59,8 +59,16 @@ describe("shared storage on the disks of dedicated hosts", () => {
   const formatLinkCommand = ({ volume }: PlannedStorageServer): string =>
     `/opt/ha-cluster/storage-volume.sh ${formatDiskArguments(volume!.disk!, volume!.size)}`;
 
-  const push = (node: PlannedStorageServer): Promise<string> =>
-    run(node.hostname, "/opt/ha-cluster/push.sh storage files", bundleFiles(renderServerFiles(plan, node, SAMPLES)));
+  /** Confirms network changes over new connections, as components/confirmNetworkChanges.ts does. */
+  async function push(node: PlannedStorageServer): Promise<string> {
+    const bundle = bundleFiles(renderServerFiles(plan, node, SAMPLES));
+    const pushed = run(node.hostname, "/opt/ha-cluster/push.sh storage files", bundle);
+    let isRunning = true;
+    void Promise.allSettled([pushed]).then(() => (isRunning = false));
+    for (let token = ""; isRunning;)
+      token = (await lab.ssh(node.hostname, `/opt/ha-cluster/confirm-network.sh ${token}`)).stdout.trim();
+    return pushed;
+  }
 
   before(async () => {
     await execOrThrow(LAB_SCRIPT, ["up", "--qemu"], { timeout: 1_800_000 });
