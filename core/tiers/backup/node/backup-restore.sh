@@ -118,7 +118,7 @@ restore_require_disk_space() {
     [ $size_factor -gt 0 ] || return 0
     bytes=$(repository_run_restic 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
     needed=$((${bytes:-0} * size_factor / 1024 + RESERVED_DISK_KIB))
-    [ "$(restore_free_disk_kib)" -ge $needed ] || fail "Restoring backup $1 may need $((needed / 1024)) MiB of disk space on every server, but $(uname -n) has $(($(restore_free_disk_kib) / 1024)) MiB free. Set a larger \`$FLAVOR_KEY\`."
+    [ "$(restore_free_disk_kib)" -ge $needed ] || fail "Restoring backup $1 may need $((needed / 1024)) MiB of disk space on every server, but $(uname -n) has $(($(restore_free_disk_kib) / 1024)) MiB free. Enlarge the disks, in a cloud with a larger \`$FLAVOR_KEY\`."
 }
 
 recreate_database_from_backup() {

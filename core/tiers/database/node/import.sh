@@ -66,7 +66,7 @@ import_receive_dump() {
     mkdir -p "$IMPORT_DIR"
     rm -f "$IMPORT_DIR"/upload-*
     import_save_dump "$IMPORT_FILE" ||
-        fail "The upload to $(uname -n) is incomplete: it was interrupted, or the disk is too small ($(($(restore_free_disk_kib) / 1024)) MiB free, of which $((RESERVED_DISK_KIB / 1024)) are reserved). For a larger disk, change \`$FLAVOR_KEY\`."
+        fail "The upload to $(uname -n) is incomplete: it was interrupted, or the disk is too small ($(($(restore_free_disk_kib) / 1024)) MiB free, of which $((RESERVED_DISK_KIB / 1024)) are reserved). In a cloud, enlarge it with a larger \`$FLAVOR_KEY\`."
 }
 
 import_require_upload() { [ -e "$IMPORT_FILE" ] || fail "Another import has removed the uploaded dump from $(uname -n). Wait for it to finish."; }
@@ -77,7 +77,7 @@ import_scratch_kib() { du -sk "$SCRATCH" 2>/dev/null | cut -f 1; }
 import_require_log_space() {
     local missing
     missing=$(($(call_backup_hook import_log_kib "$1") + RESERVED_DISK_KIB - $(restore_free_disk_kib)))
-    [ $missing -le 0 ] || fail "The import needs $((missing / 1024 + 1)) MiB more disk space on $(uname -n) for the transaction log. Set a larger \`$FLAVOR_KEY\`."
+    [ $missing -le 0 ] || fail "The import needs $((missing / 1024 + 1)) MiB more disk space on $(uname -n) for the transaction log. Enlarge the disk, in a cloud with a larger \`$FLAVOR_KEY\`."
 }
 
 import_dry_run() {

@@ -199,7 +199,7 @@ def need_room():
     for node in ask("GET", "_nodes/stats/fs")["nodes"].values():
         disk = node["fs"]["total"]
         if disk["available_in_bytes"] < min(disk["total_in_bytes"] / 10, 200 << 30):
-            sys.exit(f"{node['name']} has no room for a copy on its disk. Set a larger stores.elasticsearch.flavor")
+            sys.exit(f"{node['name']} has no room for a copy on its disk. Enlarge it, in a cloud with a larger stores.elasticsearch.flavor")
 
 
 def load():

@@ -95,7 +95,7 @@ If they are permanently lost, see \"Recover lost servers\" in docs/$(store_setti
 
 # store_warn_disk_usage PATH: prints a warning if the file system of PATH is at least 80% full.
 store_warn_disk_usage() {
-    df --output=pcent "$1" | awk -v hint="set stores.$(store_setting STORE).flavor to a flavor with a larger disk, or delete data" '
+    df --output=pcent "$1" | awk -v hint="delete data, or enlarge the disk, in a cloud with a larger stores.$(store_setting STORE).flavor" '
         NR == 2 && $1 + 0 >= 80 { print "the disk is " $1 " full => " hint }
     '
 }

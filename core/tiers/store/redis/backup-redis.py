@@ -88,7 +88,7 @@ def need_memory(needed):
     memory = connect().info("memory")
     most = max(memory["maxmemory"] * 0.8 - (memory["used_memory"] if BESIDE else 0), 0)
     if int(needed) > most:
-        sys.exit(f"the restore needs {int(needed) >> 20} MiB of memory, but only {int(most) >> 20} MiB are available. Set a larger stores.redis.flavor")
+        sys.exit(f"the restore needs {int(needed) >> 20} MiB of memory, but only {int(most) >> 20} MiB are available. Add memory, in a cloud with a larger stores.redis.flavor")
 
 
 def dismiss():

@@ -116,7 +116,7 @@ redis_warn_memory_usage() {
             printf "Redis memory usage is %s of %s", info["used_memory_human"], info["maxmemory_human"]
             if (backups) printf ", too much for a backup to be restored here"
             if (no_eviction) printf ", and writes are rejected at the limit"
-            print " => set a larger stores.redis.flavor, or delete keys"
+            print " => delete keys, or add memory, in a cloud with a larger stores.redis.flavor"
         }
     '
 }

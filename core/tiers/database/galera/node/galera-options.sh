@@ -29,7 +29,7 @@ options_validate() {
         read_configured_option "$name" >/dev/null || fail "database.settings.$name is not the full name of a MariaDB option that has a value. See: mariadbd --help --verbose"
     done
     [ $(($(read_configured_option innodb_buffer_pool_size) / 1048576)) -lt "$("$HERE/galera-sizes.sh" memory)" ] ||
-        fail "database.settings.innodb_buffer_pool_size exceeds the memory of $(uname -n). Lower it, or first deploy a larger database.flavor."
+        fail "database.settings.innodb_buffer_pool_size exceeds the memory of $(uname -n). Lower it, or first add memory, in a cloud with a larger database.flavor."
 }
 
 # Prints the names of the settings that this push adds, changes or removes.

@@ -49,7 +49,7 @@ The previous data is in $previous on $(uname -n)."
 # galera_import_save_previous_data FILE: dumps the current database to FILE, so that a failed import can be rolled back.
 galera_import_save_previous_data() {
     { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_save_dump "$1" ||
-        fail "Cannot save the current data on $(uname -n): the disk is too small. Set a larger \`database.flavor\`."
+        fail "Cannot save the current data on $(uname -n): the disk is too small. Enlarge it, in a cloud with a larger \`database.flavor\`."
     [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(summarize_import_error)
 Repair or drop the object that the error names, then run the import again."; }
 }
