@@ -39,6 +39,18 @@ pacemaker_stop() {
     systemctl stop corosync
 }
 
+# Gives a remaining server a majority of the votes first, because the last one would otherwise lose quorum and reset
+# itself. A running Pacemaker does that even after no-quorum-policy has changed. The DC is preferred: it stops last.
+pacemaker_leave_for_good() {
+    local dc heir votes
+    dc=$(timeout 30 crmadmin --dc_lookup --quiet) || :
+    systemctl stop pacemaker
+    heir=$(corosync-quorumtool -l | awk -v dc="$dc" '$1 ~ /^[0-9]+$/ && !/[(]local[)]/ && (!id || $3 == dc) { id = $1 } END { print id }')
+    votes=$(corosync-quorumtool -s | awk '/^Expected votes:/ { print $3 + 1 }')
+    [ -z "$heir" ] || corosync-quorumtool -n "$heir" -v "$votes" || :
+    systemctl stop corosync
+}
+
 pacemaker_load_config() {
     sed -n '/<configuration>/,/<\/configuration>/p' $PACEMAKER_CIB | cibadmin --modify --xml-pipe
     log "pacemaker: loaded the configuration"

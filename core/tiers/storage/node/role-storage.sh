@@ -171,11 +171,11 @@ storage_leave_service() {
     pacemaker_stop
 }
 
-# Storage hosts are only ever released together. The last one would otherwise reset itself when it loses quorum.
+# Storage hosts are only ever released together, so the resources stop instead of moving.
 storage_prepare_last_stop() {
     systemctl -q is-active pacemaker || return 0
-    { crm_attribute --name stop-all-resources --update true && crm_attribute --name no-quorum-policy --update ignore; } || :
-    pacemaker_stop
+    crm_attribute --name stop-all-resources --update true || :
+    pacemaker_leave_for_good
 }
 
 storage_resume_service() { systemctl start --no-block pacemaker || :; }
