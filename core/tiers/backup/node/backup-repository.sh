@@ -101,9 +101,13 @@ repository_is_readable() {
 repository_ensure_exists() {
     local output
     ! repository_is_readable || return 0
-    case $REPOSITORY_ERROR in *'unable to open config file'*) ;; *) return 1 ;; esac
-    # With S3, restic also reports "unable to open config file" for a rejected access key or a network error.
-    ! is_s3_repository || case $REPOSITORY_ERROR in *'key does not exist'* | *'bucket does not exist'* | *'repository does not exist'*) ;; *) return 1 ;; esac
+    if is_s3_repository; then
+        # "unable to open config file" also means a rejected access key or a network error here. For a missing bucket,
+        # Debian 13's restic never gets that far, because it retries until the timeout.
+        case $REPOSITORY_ERROR in *'key does not exist'* | *'bucket does not exist'* | *'repository does not exist'*) ;; *) return 1 ;; esac
+    else
+        case $REPOSITORY_ERROR in *'unable to open config file'*) ;; *) return 1 ;; esac
+    fi
     # Two concurrent `restic init` runs leave a repository that opens only intermittently. Databases and stores are
     # deployed in parallel, so only one of them may create the repository.
     [ "$(backup_setting MAKES)" != no ] || return 0
