@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { until } from "../../../clients/poll";
 import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
 import { assertDone } from "../harness/databases";
+import { POSTGRESQL_VERSION } from "../harness/image";
 import { type BackupSite, parseBackupId } from "./backupSite";
 
 /** Tests that a dump restores ordinary schemas unchanged, or warns. Needs an empty database with backups enabled. */
@@ -116,8 +117,10 @@ CREATE TABLE gone (id INT PRIMARY KEY); CREATE VIEW \`old report\` AS SELECT * F
   }
 
   test("a restore keeps an index on a wrapper of unaccent, the extension's owner, and the database's settings and privileges", async () => {
+    // PostgreSQL 17 builds indexes without the session's search path.
+    const unaccent = POSTGRESQL_VERSION < 17 ? "unaccent" : "addons.unaccent";
     await execute(`CREATE SCHEMA addons; CREATE EXTENSION unaccent SCHEMA addons; SET search_path = public, addons;
-CREATE FUNCTION plain(word text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower(unaccent(word))';
+CREATE FUNCTION plain(word text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower(${unaccent}(word))';
 CREATE TABLE guests (name text, arrived timestamptz, photo bytea); CREATE INDEX ON guests (plain(name));
 INSERT INTO guests SELECT 'Zoë ' || n, '2026-06-01 12:00+00', '\\x00ff' FROM generate_series(1, 5000) n;
 REVOKE CONNECT ON DATABASE app FROM PUBLIC; COMMENT ON DATABASE app IS 'Zoë''s'`);
