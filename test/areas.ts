@@ -22,8 +22,8 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   backups: { description: "Dumps, and the backup commands on a running cluster", minutes: 40 },
   "physical-backups": { description: "Physical backups and point-in-time recovery", minutes: 25 },
   "store-backups": { description: "Backups of Redis, MongoDB and Elasticsearch", minutes: 16 },
-  imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 5 },
-  access: { description: "`export`, `sql` and its tunnel", minutes: 10 },
+  imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 9 },
+  access: { description: "`export`, `sql` and its tunnel", minutes: 6 },
   fleet: { description: "Three customers in one project, from the installed package", minutes: 17 },
   operations: { description: "`verify`, `patch`, `replace`, locks and several operators", minutes: 16 },
   monitoring: { description: "The alert rules, and alerts for real faults", minutes: 23 },
@@ -40,7 +40,7 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   storage: { description: "Faults of the shared storage, on five emulated servers", minutes: 67 },
   "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 30 },
   "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 13 },
-  "storage-disks": { description: "The shared storage on the disks of three emulated dedicated hosts", minutes: 15 },
+  "storage-disks": { description: "The shared storage on the disks of three emulated dedicated hosts", minutes: 7 },
   // Last, because leaving the lab's provider mode restarts the lab.
   provider: { description: "Cloud logins, routed networks, and a stock Debian 13 on emulated servers", minutes: 34 },
 };
