@@ -44,6 +44,8 @@ label: gpt
 /root.img15: start=4MiB, size=124MiB, type=uefi
 /root.img1: start=128MiB, size=1919MiB, type=4F68BCE3-E8CD-4DB1-96E7-FBCAF984B709
 TABLE
+# systemd mounts the EFI partition when it is first used.
+chroot "$root" mkfs.fat -F 16 --offset $((4 << 11)) /root.img $((124 << 10)) >/dev/null
 mv "$root/root.img" "$target/"
 mkfs.ext4 -q -F -L root -E offset=$((128 << 20)),nodiscard -d "$root" "$target/root.img" 1919M
 rm -r --one-file-system "$root"
