@@ -84,7 +84,7 @@ export function registerLogContinuityTests(engine: string, site: () => BackupSit
   async function advanceAndTrimLog(uploader: Machine): Promise<void> {
     await runAsAdmin(await findServer("writer"), fixture.advanceLog);
     await uploader.output(
-      `HERE=/opt/ha-cluster ENGINE=${engine} WORK= IN_SCRATCH=; . $HERE/common.sh; . $HERE/backup-$ENGINE.sh; ${engine}_wait_for_replication`,
+      `HERE=/opt/ha-cluster ENGINE=${engine} WORK= SCRATCH= IN_SCRATCH=; . $HERE/common.sh; . $HERE/backup-$ENGINE.sh; ${engine}_wait_for_replication`,
     );
     await runAsAdmin(uploader, fixture.trimLog);
   }
