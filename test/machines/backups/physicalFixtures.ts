@@ -42,7 +42,7 @@ ALTER DATABASE app SET statement_timeout = '45s'; ALTER DATABASE app SET timezon
 REVOKE CONNECT ON DATABASE app FROM PUBLIC;
 \c app
 SET ROLE app; CREATE EXTENSION unaccent;
-CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT unaccent($1)';
+CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT public.unaccent($1)';
 CREATE TABLE guests (id INT PRIMARY KEY, name TEXT, arrived TIMESTAMPTZ); CREATE INDEX ON guests (plain(name));
 INSERT INTO guests VALUES (1, 'Zoë', '2020-02-02 00:00+00');
 CREATE TABLE ballast AS SELECT id, repeat(md5(id::text), 30) filler FROM generate_series(1, 5000) id;`,
