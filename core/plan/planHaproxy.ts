@@ -260,13 +260,11 @@ function planTcpFrontends(spec: Spec): Frontend[] {
 function planStoreFrontend({ internal }: Spec, name: string): Frontend {
   const backend = getStoreBackendName(name);
   const { loginFilter } = getStoreDefinition(name);
-  // `timeout tunnel` does not apply to HTTP requests. The client timeout gets the same value, so that pooled
-  // connections stay open.
-  const isHttp = loginFilter?.mode === "http";
   return {
     name: `${name}.in`,
-    mode: isHttp ? "http" : "tcp",
-    ...(isHttp && { clientTimeout: HAPROXY_TIMERS.tunnel }),
+    mode: loginFilter?.mode ?? "tcp",
+    // Keeps pooled connections open. `timeout tunnel` applies neither to HTTP requests nor to filtered sessions.
+    clientTimeout: HAPROXY_TIMERS.tunnel,
     ...(loginFilter && { loginFilter }),
     binds: [{ address: internal.vip, port: getStoreDefinition(name).port }],
     waitsFor: { backend, seconds: STORE_HAPROXY_TIMERS.wait },
@@ -280,7 +278,7 @@ function planStoreBackend({ name, settings }: Spec["stores"][number], { stores }
   return {
     name: getStoreBackendName(name),
     mode: loginFilter?.mode ?? "tcp",
-    ...(loginFilter?.mode === "http" && { serverTimeout: HAPROXY_TIMERS.tunnel }),
+    serverTimeout: HAPROXY_TIMERS.tunnel,
     check: {
       kind: "dialogue",
       steps: check,

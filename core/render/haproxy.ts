@@ -397,7 +397,21 @@ function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderBalancing(back)}${renderBackendCheck(back, release)}${renderClientTable(back)}${acls.declarations}${rules}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
+${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderStuckSessionFilter(back, release)}${renderBalancing(back)}${renderBackendCheck(back, release)}${renderClientTable(back)}${acls.declarations}${rules}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
+}
+
+/**
+ * If `shutdown-sessions` hits a TCP session that is still connecting, HAProxy 3.0 never closes the client's side, and no
+ * timeout applies. Any filter on the data prevents that. With one, `timeout tunnel` no longer applies.
+ */
+function renderStuckSessionFilter({ mode, check }: Backend, { canTestOpensslVersion }: HaproxyFeatures): string {
+  if (mode !== "tcp" || !["status", "dialogue"].includes(check.kind) || !canTestOpensslVersion) return "";
+  return renderLines(
+    "# Disconnects clients whose server goes down while HAProxy is still connecting to it.",
+    ".if version_atleast(2.7)",
+    "filter trace quiet",
+    ".endif",
+  );
 }
 
 function renderServerCheckOptions({ check, agent }: Backend): string {
