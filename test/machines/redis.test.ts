@@ -67,7 +67,7 @@ test("a server whose memory is nearly full causes a warning", async () => {
   await redis.runAdminCommand(replica, "CONFIG SET maxmemory 1mb");
   assert.match(
     await replica.output("/opt/ha-cluster/store-warnings.sh"),
-    /^Redis memory usage is .* of 1.00M, .* => set a larger/,
+    /^Redis memory usage is .* of 1.00M, .* => .*larger stores.redis.flavor/,
   );
   await redis.runAdminCommand(replica, "CONFIG SET maxmemory 100mb");
 });
