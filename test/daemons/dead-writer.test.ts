@@ -7,8 +7,6 @@ import { dualStack, specOf } from "../support/specs";
 import { HaproxySandbox } from "./harness/haproxySandbox";
 import { prepareReleaseRoots } from "./harness/roots";
 
-const CURL_TIMED_OUT = "28";
-
 test("a client is disconnected if the writer goes down while HAProxy 3.0 connects to it", async () => {
   const planned = createPlan(specOf(dualStack()));
   const { address, port, nodes } = planned.database!;
@@ -24,9 +22,10 @@ test("a client is disconnected if the writer goes down while HAProxy 3.0 connect
       ${ask} 'disable health ${server}; set server ${server} health up' >/dev/null
       curl -s --noproxy '*' --max-time 20 gopher://${address}:${port} -w '%{exitcode}' &
       timeout 15 sh -c 'until ss -Htn state syn-sent dst ${writer.address}:${port} | grep -q .; do sleep 0.1; done'
+      echo connecting
       ${ask} 'shutdown sessions server ${server}' >/dev/null && wait`);
-    assert.match(output, /\d/);
-    assert.doesNotMatch(output, new RegExp(CURL_TIMED_OUT));
+    // curl exits with 0 if the connection is closed, and with 56 if it is reset.
+    assert.match(output, /^connecting\n(0|56)$/);
   } finally {
     await sandbox.close();
   }
