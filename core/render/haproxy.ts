@@ -402,7 +402,7 @@ ${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderStu
 
 /**
  * If `shutdown-sessions` hits a TCP session that is still connecting, HAProxy 3.0 never closes the client's side, and no
- * timeout applies. Any filter on the data prevents that. With one, `timeout tunnel` no longer applies.
+ * timeout applies. The trace filter prevents that. With it, `timeout tunnel` no longer applies.
  */
 function renderStuckSessionFilter({ mode, check }: Backend, { canTestOpensslVersion }: HaproxyFeatures): string {
   if (mode !== "tcp" || !["status", "dialogue"].includes(check.kind) || !canTestOpensslVersion) return "";
