@@ -8,6 +8,7 @@ import { temporaryFolder } from "../../support/folder";
 
 /** A user's program, which ends in the way that ENDING names. */
 const PROGRAM = `const pulumi = require("@pulumi/pulumi");
+const { getStore } = require("@pulumi/pulumi/runtime/state");
 const { writeFileSync } = require("node:fs");
 require(${JSON.stringify(TYPESCRIPT_LOADER)});
 const { prepareStackTrace } = Error;
@@ -18,7 +19,8 @@ const { ENDING } = process.env;
 const afterDelete = [new pulumi.ResourceHook("note", ({ name }) => writeFileSync("deleted", name))];
 module.exports = async () => {
   if (ENDING === "main") await never;
-  if (ENDING === "exit") await pulumi.runtime.waitForRPCs().then(() => setTimeout(process.exit, 0, 0) && never);
+  // The SDK itself reports an exit while it has work pending, such as registering the hook.
+  if (ENDING === "exit") await (setInterval(() => getStore().leakCandidates.size || process.exit(0), 10) && never);
   if (ENDING === "caught") return createCluster({ config: {} }).catch(() => undefined);
   if (ENDING === "invalid") return createCluster({ config: {} });
   if (ENDING === "removed") return;
