@@ -76,7 +76,9 @@ test("a push waits for the apt and dpkg locks, and reports that it is waiting", 
   const result = await pushing;
   assertDone(result);
   assert.match(result.stdout, /installed haproxy \(/);
-  assert.equal(result.stdout.match(/waiting .* lock/g)?.length, locks.length, result.stdout);
+  const waits = result.stdout.split("\n").filter((line) => /waiting .* lock/.test(line));
+  assert.equal(waits.length, locks.length, result.stdout);
+  locks.forEach(({ words }, index) => assert.match(waits[index]!, words));
   assert.equal(await machine.output("systemctl is-active haproxy"), "active");
 });
 
