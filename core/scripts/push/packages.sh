@@ -48,7 +48,7 @@ packages_allow_daemon_starts() {
 }
 
 APT_LOG=$STATE/apt.log
-APT_LOCK_PATTERN='Could not get lock|locked by another process' # the messages of apt and dpkg
+APT_LOCK_PATTERN='Could not get lock|locked by .* process' # apt, and dpkg, which names the program on Debian 13
 APT_LOCK_SECONDS=240
 
 # packages_run_apt ARGUMENT…: runs apt-get non-interactively, waiting for its lock if necessary.
