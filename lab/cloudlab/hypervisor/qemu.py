@@ -20,6 +20,9 @@ MANAGEMENT_NETDEV = f"user,restrict=on,ipv6=off,net=192.0.2.0/24,hostfwd=tcp:127
 # space randomization it would translate every program again on each start.
 EMULATION_PARAMETERS = ("norandmaps mitigations=off init_on_alloc=0 audit=0 cryptomgr.notests no_timer_check "
                         "tsc=reliable loglevel=5")
+# QEMU 7.2 can corrupt the flags register in cmpxchg16b, and the kernel then panics with a double fault. Only the kernel
+# is told to avoid that instruction. The CPU must still have it, because HAProxy needs it.
+AVOID_CMPXCHG16B = "clearcpuid=cx16"
 
 
 class VirtualMachine:
@@ -65,7 +68,7 @@ class VirtualMachine:
                         "-device", "virtio-blk-pci,drive=root", "-device", "virtio-blk-pci,drive=config"]
             root = "/dev/vda"
             interface_parameters = f"net.ifnames=0 lab.interface=eth{len(nics)}"
-        parameters = (f"root={root} rw console=ttyS0 {EMULATION_PARAMETERS} "
+        parameters = (f"root={root} rw console=ttyS0 {EMULATION_PARAMETERS} {AVOID_CMPXCHG16B} "
                       f"{interface_parameters} lab.address={MANAGEMENT_ADDRESS}/24 lab.key={public_key}")
         argv = [
             *network.in_namespace(namespace), PROGRAM, "-accel", "tcg,tb-size=768", "-m", str(memory_mib),
