@@ -42,5 +42,5 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 13 },
   "storage-disks": { description: "The shared storage on the disks of three emulated dedicated hosts", minutes: 7 },
   // Last, because leaving the lab's provider mode restarts the lab.
-  provider: { description: "Cloud logins, routed networks, and a stock Debian 13 on emulated servers", minutes: 34 },
+  provider: { description: "Cloud logins, routed networks, and a stock Debian 13 on emulated servers", minutes: 62 },
 };
