@@ -72,15 +72,20 @@ describe("Redis", () => {
   });
   after(() => site.close());
 
-  /** Blocks the primary for 3 s. Every election raises the Sentinels' epoch. */
+  /**
+   * Blocks the primary for 3 s while a command waits. A Lua loop can't time itself, because newer versions of Redis
+   * freeze TIME during a script. Every election raises the Sentinels' epoch.
+   */
   async function runSlowCommand(): Promise<{ reply: string; hadElection: boolean }> {
     const readEpochs = async () =>
       (await runOnAll(redis.servers, "grep current-epoch /var/lib/redis/sentinel.conf")).join();
-    await redis.waitForWriter();
+    const writer = redis.servers[await redis.waitForWriter()]!;
     const epochs = await readEpochs();
-    const reply = await redis.runCommand(`EVAL "
-local function now() local time = redis.call('TIME') return time[1] + time[2] / 1e6 end
-local start = now() while now() < start + 3 do end return 'done'" 0`);
+    await writer.output("systemctl kill -s STOP redis-server");
+    const [reply] = await Promise.all([
+      redis.runCommand("ECHO done"),
+      writer.output("sleep 3; systemctl kill -s CONT redis-server"),
+    ]);
     await sleep(3000);
     await redis.waitForWriter();
     return { reply, hadElection: (await readEpochs()) !== epochs };
