@@ -74,7 +74,12 @@ export function isUp({ status }: BackendServerStatus): boolean {
 /** Parses one row of HAProxy's statistics CSV. Columns are found by name, because new HAProxy versions add some. */
 function parseBackendServerStatus(columns: readonly string[], cells: readonly string[]): BackendServerStatus {
   const cell = (name: string): string => cells[columns.indexOf(name)] ?? "";
-  const checkDetails = [cell("check_status").replace(/^\* /, ""), cell("check_code"), cell("last_chk")];
+  // While the next check is running, HAProxy marks the last status with a star and resets its code to 0.
+  const checkDetails = [
+    cell("check_status").replace(/^\* /, ""),
+    cell("check_code").replace(/^0$/, ""),
+    cell("last_chk"),
+  ];
   return {
     backend: cell("pxname"),
     server: cell("svname"),

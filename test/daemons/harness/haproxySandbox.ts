@@ -113,12 +113,13 @@ export class HaproxySandbox {
   /** Returns the last check result of each `web` server, such as `L7OK/200` (`check_status` in HAProxy's manual). */
   healthCheckResults(): Promise<string[]> {
     // A star means that the next check is running, which is half of the time for a server that doesn't answer.
+    // HAProxy keeps the last status meanwhile, but resets its code to 0.
     const shown = (): string[] =>
       this.statistics("web", "check_status", "check_code").map((each) => each.replace("* ", ""));
     return until(
       "HAProxy to finish a health check of every server",
       () => Promise.resolve(shown()),
-      (all) => all.length > 0 && all.every((each) => /^L[0-9A-Z]+\//.test(each)),
+      (all) => all.length > 0 && all.every((each) => /^L[0-9A-Z]+\/(?!0)/.test(each)),
     );
   }
 

@@ -27,6 +27,8 @@ class FakeBalancers {
   /** The number of open connections from each load balancer to each server. */
   open = 0;
   oldWorkerConnections = 0;
+  /** Whether HAProxy is in the middle of a health check. */
+  isChecking = false;
   /** Called before each command is handled. */
   before: (balancer: string, words: string) => void = () => undefined;
   readonly controller = new AbortController();
@@ -59,7 +61,7 @@ class FakeBalancers {
   private show(drainRecords: Map<string, string>): string {
     const rows = this.servers.map((server) => {
       const [status, found] = this.down.has(server)
-        ? ["DOWN", '* L7STS,500,"wrong status, ""500"""']
+        ? ["DOWN", `${this.isChecking ? "* L7STS,0" : "L7STS,500"},"wrong status, ""500"""`]
         : [drainRecords.has(server) ? "DRAIN" : "UP", "L7OK,200,"];
       return `web,${server},0,0,${this.open},0,,9,0,0,,0,,0,0,0,0,${status},240,${found},`;
     });
@@ -184,6 +186,14 @@ describe("ha-cluster server ready", () => {
     fake.down.add("app-1");
     assert.equal(await returnToRotation(["app-1"], 0, fake.actions), false);
     assert.match(fake.messages.join("\n"), /^app-1: DOWN on lb-2 \(web\) for 4 min: L7STS 500 wrong status, "500"$/m);
+  });
+
+  test("does not report status code 0 while the next health check is running", async () => {
+    const fake = new FakeBalancers();
+    fake.down.add("app-1");
+    fake.isChecking = true;
+    await returnToRotation(["app-1"], 0, fake.actions);
+    assert.match(fake.messages.join("\n"), /^app-1: DOWN on lb-2 \(web\) for 4 min: L7STS wrong status, "500"$/m);
   });
 
   test("reports a load balancer that could not be updated", async () => {
