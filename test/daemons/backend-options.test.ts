@@ -208,7 +208,7 @@ for (const release of TESTABLE_RELEASES)
 
     test("httpReuse reuses connections to a loopback server, and is off by default", () => {
       const countConnections = (service: string) =>
-        new Set(request(service, `http://${VIP}/ `.repeat(7)).match(/"clientPort":\d+/g)).size;
+        new Set(request(service, `http://${VIP}/ `.repeat(7)).match(/"server":"[^"]+","clientPort":\d+/g)).size;
       assert.ok(countConnections("reuse") <= 4);
       assert.equal(countConnections("plain"), 8);
       assert.equal(received("reuse").server, LOOPBACK);

@@ -101,6 +101,11 @@ async function assertHaproxyReloadDetection(tree: OverlayRoot, daemon: Daemon, c
   const held = connect(tree.hostPath("/run/held.sock"));
   context.after(() => held.destroy());
   await once(held, "connect");
+  await until(
+    "the first worker to accept the connection",
+    () => Promise.resolve(ask(`"$HERE/ask.sh" unix "$HAPROXY_STATS" 'show sess'`).output),
+    (sessions) => sessions.includes(" fe=web "),
+  );
   let last = first;
   for (const reloads of [0, 1]) {
     daemon.signal("SIGUSR2");

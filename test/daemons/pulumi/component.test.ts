@@ -71,7 +71,8 @@ for (const [variant, warning] of [
 
 test("a failed step is the only error, and the next run completes the cluster", async () => {
   const variables = { OS_AUTH_URL: stack.env["CLOUD_URL"] };
-  const failed = await run("up", "function", { ...variables, STUB_FAILS: "lb-dc2-config" });
+  // lb-dc1 is the jump host of app-dc1-1, so its release cannot start.
+  const failed = await run("up", "function", { ...variables, STUB_FAILS: "lb-dc1-config" });
   assert.notEqual(failed.code, 0);
   assert.match(failed.output, /the stub refuses/);
   assert.doesNotMatch(failed.output, /program ended|did not come to its end|unhandled/);

@@ -87,6 +87,7 @@ describe("signal handling in commands", () => {
     child.kill("SIGINT");
     await waitForStderr(SECOND_INTERRUPT_WARNING);
     child.kill("SIGINT");
+    await waitForLogLine("up got INT");
     finish();
     assert.equal(await waitForExit(), 130);
     assert.equal(count("up got INT"), 1);

@@ -60,7 +60,7 @@ describe("traffic", () => {
 
   test("opens a new connection for every request, at the configured rate", async () => {
     const before = connections;
-    const traffic = Traffic.start([{ url: url("/"), contains: "served" }], { perSecond: 100 });
+    const traffic = Traffic.start([{ url: url("/"), contains: "served" }], { perSecond: 100, timeout: 10_000 });
     await until("100 answers", () => Promise.resolve(traffic.hasConsecutiveSuccesses(100)), Boolean);
     const attempts = await traffic.stop();
     assert.equal(connections - before, attempts.length);
@@ -77,7 +77,7 @@ describe("traffic", () => {
       { url: "http://127.0.0.1:1/" },
       { url: url("/missing"), status: 404 },
     ];
-    const traffic = Traffic.start(targets, { perSecond: 50 });
+    const traffic = Traffic.start(targets, { perSecond: 50, timeout: 10_000 });
     await until("40 completed requests", () => Promise.resolve(traffic.attempts.length >= 40), Boolean);
     assert.equal(traffic.hasConsecutiveSuccesses(1), false);
     const attempts = await traffic.stop();

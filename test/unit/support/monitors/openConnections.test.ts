@@ -41,10 +41,14 @@ describe("HTTP connection monitors", () => {
         `HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${accept}\r\n\r\n`,
       );
       stream.on("error", () => undefined);
-      stream.on("data", (frame: Buffer) => {
-        const mask = frame.subarray(2, 6);
-        const text = frame.subarray(6).map((byte, index) => byte ^ mask[index % 4]!);
-        stream.write(Buffer.concat([Buffer.from([0x81, text.length]), text]));
+      stream.on("data", (chunk: Buffer) => {
+        // A chunk holds several frames after this process has stalled.
+        for (let rest = chunk; rest.length > 0;) {
+          const [mask, end] = [rest.subarray(2, 6), 6 + (rest[1]! & 0x7f)];
+          const text = rest.subarray(6, end).map((byte, index) => byte ^ mask[index % 4]!);
+          stream.write(Buffer.concat([Buffer.from([0x81, text.length]), text]));
+          rest = rest.subarray(end);
+        }
       });
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
