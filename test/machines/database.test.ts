@@ -311,6 +311,11 @@ test("after staggered power failures, a push explains why two nodes wait, and th
   await waitUntilSynced(first, 2);
   for (const machine of [first, third]) machine.powerOff();
   await Promise.all([first, second].map((machine) => machine.powerOn()));
+  await until(
+    "MariaDB to begin starting",
+    () => first.output("systemctl show -p ActiveState --value mariadb"),
+    (state) => state === "activating",
+  );
   const result = await databases[0]!.push(
     "database",
     "files",

@@ -10,6 +10,7 @@ import {
   generateCertificate,
   balancerSecretsBundle,
   untilDrained,
+  untilElected,
   untilMaster as untilMasterOf,
   listHeldVips,
 } from "./harness/load-balancers";
@@ -96,13 +97,10 @@ async function findVipHolder(): Promise<Machine | undefined> {
 /** Hands over the VIPs and returns their new holder, which may be either of the other load balancers. */
 async function handOver(from: Machine): Promise<Machine> {
   await from.output("touch /run/ha-cluster/maintenance");
-  const to = await until(
-    `another load balancer has the VIPs of ${from.name}`,
-    findVipHolder,
-    (machine) => machine !== undefined && machine !== from,
-    { seconds: 60 },
+  return untilElected(
+    [lb1, lb2, lb3].filter((each) => each !== from),
+    RENDERED_VIPS,
   );
-  return to!;
 }
 
 async function untilRelays(machine: Machine, packets: number): Promise<void> {

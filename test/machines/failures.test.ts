@@ -182,6 +182,10 @@ test("if the rollback also fails, the server stays in maintenance mode until a p
 /** Pushes changed files to lb1 while it holds the VIPs, and powers it off as soon as `ready` returns true. */
 async function powerOffDuringPush(ready: () => Promise<boolean>): Promise<void> {
   await bringVipsToLb1();
+  // The reload never returns, so the push cannot finish first. The power failure clears /run.
+  const folder = "/run/systemd/system/haproxy.service.d";
+  const text = "[Service]\nExecReload=/bin/sleep infinity\n";
+  await lb1.output(`mkdir ${folder}; printf '${text}' >${folder}/zz.conf; systemctl daemon-reload`);
   const pushing = lb1.push("load-balancer", "files", BALANCER_BUNDLES.lb1.replaceAll("first", "half"));
   await until("the push to reach the point for the power failure", ready, Boolean, { seconds: 90, intervalMs: 50 });
   lb1.powerOff();

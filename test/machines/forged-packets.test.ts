@@ -11,9 +11,12 @@ import {
   ExternalClient,
   assertDone,
   assertRefused,
+  countMasterTransitions,
+  ensureInitialMaster,
   generateCertificate,
   balancerSecretsBundle,
   untilDrained,
+  untilElected,
   untilMaster,
   listHeldVips,
 } from "./harness/load-balancers";
@@ -105,9 +108,6 @@ function readIpv6Routing(machine: Machine): Promise<string> {
   );
 }
 
-const countMasterTransitions = (machine: Machine): Promise<string> =>
-  machine.output("journalctl -q -b -o cat -u keepalived | grep -c 'Entering MASTER STATE' || :");
-
 /**
  * Returns the requests that fail while `during` runs, over both IP families with a new connection each. Earlier
  * failures are ignored, because the kernel drops some connections shortly after a test deletes the firewall table.
@@ -140,7 +140,8 @@ test("without hardening, forged VRRP adverts remove all VIPs and a forged router
     { seconds: 9 },
   );
   assert.equal((await sent).code, 0);
-  await untilMaster(lb1, VIPS);
+  await untilElected([lb1, lb2], VIPS);
+  await ensureInitialMaster(lb1, [lb2], VIPS);
   assert.equal((await sendFrames(client, [forgeRouterAdvertisement(ROUTER)], 1)).code, 0);
   for (const machine of [lb1, lb2]) assert.match(await readIpv6Routing(machine), /^fe80::bad$/m);
 });
@@ -265,7 +266,12 @@ test("conntrack entries of spoofed SYNs expire quickly, and VRRP adverts are not
   runSyncOrThrow(
     ...client.wrapCommand("curl", "-gs", "-o", "/dev/null", "--local-port", port, `http://${VIPS[0]!}/`).flat(),
   );
-  const over = await master.output(`grep 'TIME_WAIT .*dport=80 .*dport=${port} ' /proc/net/nf_conntrack`);
+  const over = await until(
+    "both sides to close the connection",
+    () => master.output(`grep 'TIME_WAIT .*dport=80 .*dport=${port} ' /proc/net/nf_conntrack`),
+    Boolean,
+    { seconds: 5 },
+  );
   assert.ok(Number(over.split(/ +/)[4]) <= 10, over);
   // A tracked advert would reset the timeout of its entry to 600 s.
   await until(

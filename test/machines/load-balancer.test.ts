@@ -217,9 +217,7 @@ test("a frozen HAProxy fails its check, and the VIPs move", async () => {
   assert.deepEqual(await listHeldVips(lb2), VIPS);
   const haproxy = await lb2.output("pgrep -x haproxy | tr '\\n' ' '");
   await lb2.output(`/opt/ha-cluster/check-haproxy.sh && kill -STOP ${haproxy}`);
-  const started = Date.now();
-  assert.equal((await lb2.run("/opt/ha-cluster/check-haproxy.sh")).code, 1);
-  assert.ok(Date.now() - started < 2000);
+  assert.equal((await lb2.run("timeout 2 /opt/ha-cluster/check-haproxy.sh")).code, 1);
   await untilMaster(lb1);
   assert.equal(await client.get("http://203.0.113.48/"), "lb1: first");
   await lb2.output(`kill -CONT ${haproxy} && /opt/ha-cluster/check-haproxy.sh`);
@@ -227,12 +225,17 @@ test("a frozen HAProxy fails its check, and the VIPs move", async () => {
 
 test("a killed keepalived leaves no VIP behind", async () => {
   assert.deepEqual(await listHeldVips(lb1), VIPS);
+  // Hold up the restart, which removes the VIPs too.
+  const folder = "/run/systemd/system/keepalived.service.d";
+  const hold = `[Service]\nExecStartPre=/bin/sh -c "while [ -e ${folder} ]; do sleep 0.1; done"\n`;
+  await lb1.output(`mkdir ${folder}; printf '${hold}' >${folder}/00.conf; systemctl daemon-reload`);
   // Kill all processes at once, because the parent would otherwise clean up after its child.
   await lb1.output("systemctl kill -s KILL keepalived");
   await until("lb1 has let go of the VIPs", async () => (await listHeldVips(lb1)).length === 0, Boolean, {
-    seconds: 1,
+    seconds: 5,
   });
   await untilMaster(lb2);
+  await lb1.output(`rm -r ${folder}; systemctl daemon-reload`);
   await until(
     "keepalived is back on lb1",
     async () => (await lb1.run("cat /run/ha-cluster/group-VG_1")).stdout === "BACKUP\n",

@@ -11,6 +11,7 @@ import {
   generateCertificate,
   balancerSecretsBundle,
   untilDrained,
+  untilElected,
   untilMaster,
   listHeldVips,
 } from "./harness/load-balancers";
@@ -66,6 +67,14 @@ const startMaintenance = (machine: Machine) => machine.output("touch /run/ha-clu
 const endMaintenance = (machine: Machine) => machine.output("rm /run/ha-cluster/maintenance");
 const waitForMoreTraffic = (held: EchoStream[]) => Promise.all(held.map(({ waitForProgress }) => waitForProgress()));
 
+/** Waits for the election between two healthy backups. */
+async function electBetween(...backups: [Machine, Machine]): Promise<[winner: Machine, loser: Machine]> {
+  return (await untilElected(backups, RENDERED_VIPS)) === backups[0] ? backups : [backups[1], backups[0]];
+}
+
+/** The load balancers that hold the VIPs after lb1, in that order. */
+let second: Machine, third: Machine;
+
 test("connections survive handovers although port security drops packets of unknown connections", async () => {
   const held = openStreamingConnections();
   const { port, outcome } = startKeepAliveClient(client);
@@ -73,15 +82,15 @@ test("connections survive handovers although port security drops packets of unkn
   const downloads = HOSTS.map((host) => client.get(`http://${host}/download`, 60));
   await waitForMoreTraffic(held);
   await startMaintenance(lb1);
-  await untilMaster(lb2, RENDERED_VIPS);
+  [second, third] = await electBetween(lb2, lb3);
   for (const body of await Promise.all(downloads)) assert.equal(body.length, 80_000);
   assert.equal(await outcome, "answered over 2");
 
   await endMaintenance(lb1);
   await waitForMoreTraffic(held);
-  await startMaintenance(lb2);
+  await startMaintenance(second);
   // The VIPs must not return to lb1, which is still draining.
-  await untilMaster(lb3, RENDERED_VIPS);
+  await untilMaster(third, RENDERED_VIPS);
   await waitForMoreTraffic(held);
   for (const { end } of held) end();
   const silences = await Promise.all(held.map(({ outcome }) => outcome));
@@ -90,25 +99,25 @@ test("connections survive handovers although port security drops packets of unkn
     silences.join(", "),
   );
   assert.deepEqual(await listHeldVips(lb1, RENDERED_VIPS), []);
-  await endMaintenance(lb2);
-  for (const machine of [lb1, lb2]) await untilDrained(machine);
+  await endMaintenance(second);
+  for (const machine of [lb1, second]) await untilDrained(machine);
 });
 
 test("relayed connections are reset instead of hanging when the VIPs return to their load balancer", async () => {
   const held = openStreamingConnections();
   await waitForMoreTraffic(held);
-  await startMaintenance(lb3);
-  await untilMaster(lb1, RENDERED_VIPS);
+  await startMaintenance(third);
+  const [winner, loser] = await electBetween(lb1, second);
   await waitForMoreTraffic(held);
-  await endMaintenance(lb3);
-  await startMaintenance(lb2);
-  await startMaintenance(lb1);
-  await untilMaster(lb3, RENDERED_VIPS);
+  await endMaintenance(third);
+  await startMaintenance(loser);
+  await startMaintenance(winner);
+  await untilMaster(third, RENDERED_VIPS);
   const back = Date.now();
   // End any connection that hangs, so that it reports how long it was stalled.
   setTimeout(() => held.forEach(({ end }) => end()), 20_000).unref();
   const outcomes = await Promise.all(held.map(({ outcome }) => outcome));
   assert.deepEqual(outcomes, ["ECONNRESET", "ECONNRESET", "ECONNRESET"]);
   assert.ok(Date.now() - back < 10_000);
-  assert.notEqual(countDroppedPackets(site, "lb3-0"), 0);
+  assert.notEqual(countDroppedPackets(site, `${third.name}-0`), 0);
 });

@@ -20,6 +20,7 @@ import { replaceOrThrow } from "./harness/bundles";
 import {
   ExternalClient,
   assertDone,
+  countMasterTransitions,
   ensureInitialMaster,
   generateCertificate,
   balancerSecretsBundle,
@@ -174,17 +175,22 @@ for (const [what, change] of [
     const before = await lb1.output("/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid");
     const elsewhere = await countRequestsSent(lb2, FIRST_APP);
     await change();
+    const transitions = await countMasterTransitions(lb2);
     await until(
       "a new HAProxy worker to respond",
       () => lb1.run("/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid"),
       ({ stdout }) => stdout !== "" && stdout.trim() !== before,
     );
-    for (let count = 0; count < 6; count++) assert.equal(await client.get(`${URL}/`), "served");
+    const bodies = [];
+    for (let count = 0; count < 6; count++) bodies.push(await client.get(`${URL}/`));
     await until(
       "all servers except the drained one to be up",
       statuses,
       (seen) => seen.join() === "DRAIN,UP,UP,DRAIN,UP,UP",
     );
+    // While HAProxy was down, a failover may have begun, which cuts the request that is open when the VIPs move.
+    const mayFail = (await countMasterTransitions(lb2)) > transitions ? 1 : 0;
+    assert.ok(bodies.filter((body) => body !== "served").length <= mayFail, bodies.join());
     assert.equal(await countRequestsSent(lb1, FIRST_APP), 0);
     assert.equal(await countRequestsSent(lb2, FIRST_APP), elsewhere);
   });

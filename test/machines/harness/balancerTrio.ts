@@ -104,14 +104,18 @@ export class BalancerTrio {
     await until("both IP families to be served", () => this.isServing(), Boolean, { seconds: 30 });
   }
 
-  /** Returns when each takeover so far happened, in milliseconds since the epoch. */
+  /**
+   * Returns when each takeover so far happened, in milliseconds since the epoch. Two backups that tie in one election
+   * count once. Another election takes at least three advert intervals (0.9 s).
+   */
   async listTakeovers(): Promise<number[]> {
     const script = "journalctl -q -o short-unix -u keepalived | grep -F '(EXTERN) Entering MASTER' || :";
     const lines = (await Promise.all(this.balancers.map((each) => each.output(script)))).join("\n").split("\n");
     return lines
       .filter(Boolean)
       .map((line) => parseFloat(line) * 1000)
-      .sort((a, b) => a - b);
+      .sort((a, b) => a - b)
+      .filter((time, index, times) => index === 0 || time - times[index - 1]! >= 500);
   }
 
   async assertTakeoversDuring(count: number, action: () => Promise<unknown>): Promise<void> {

@@ -106,6 +106,27 @@ export async function untilMaster(machine: Machine, all: readonly string[] = VIP
   });
 }
 
+/**
+ * Waits until one of the candidates holds all VIPs and the others hold none, and returns it. Any healthy backup can
+ * win: their timers are only 16 ms apart. The loser of a tie has the VIPs for a moment, so two polls must agree.
+ */
+export async function untilElected(candidates: readonly Machine[], all: readonly string[] = VIPS): Promise<Machine> {
+  const polls: string[][] = [];
+  const poll = async (): Promise<string[][]> => {
+    const held = await Promise.all(candidates.map((each) => listHeldVips(each, all)));
+    polls.push(held.flatMap((vips, index) => vips.map(() => candidates[index]!.name)));
+    return polls.slice(-2);
+  };
+  const hasOneHolder = (seen: string[][]): boolean =>
+    seen.flat().length === 2 * all.length && new Set(seen.flat()).size === 1;
+  const [holders] = await until("one backup to take over all VIPs", poll, hasOneHolder, { seconds: 60 });
+  return candidates.find(({ name }) => name === holders![0])!;
+}
+
+export async function countMasterTransitions(machine: Machine): Promise<number> {
+  return Number(await machine.output("journalctl -q -b -o cat -u keepalived | grep -c 'Entering MASTER STATE' || :"));
+}
+
 const readKeepalivedLog = (machine: Machine): Promise<string> =>
   machine.output("journalctl -q -o short-precise -n 40 -u keepalived");
 
