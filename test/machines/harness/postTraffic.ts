@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
+import { until } from "../../../clients/poll";
 import type { HaproxyPlan } from "../../../core/plan/haproxy";
 import { renderHaproxy } from "../../../core/render/haproxy";
 import type { Machine } from "./machine";
 
 /**
- * Runs `action` while GET and POST requests pass through a real HAProxy, and asserts that none failed and that
- * connections to the application server were reused, which only GET does. HAProxy itself acts as the second server.
+ * Runs `action` while GET and POST requests pass through a real HAProxy, and asserts that none failed. It first
+ * waits until connections to the application server are reused, which only GET does.
+ * HAProxy itself acts as the second server.
  *
  * @param address the address of `machine` that the application server's firewall admits
  */
@@ -49,14 +51,16 @@ rm -f /run/stop-traffic; mkdir -p /run/haproxy; systemctl restart haproxy`);
     wait
 done`);
   try {
+    await until(
+      `HAProxy to reuse a connection to ${serverName}`,
+      () => machine.output(`curl -s http://${address}:${planned.metrics.port}/metrics | grep reuses`),
+      (metrics) => new RegExp(`server="${serverName}"} [1-9]`).test(metrics),
+    );
     await action();
   } finally {
     await machine.output("touch /run/stop-traffic");
   }
   const statuses = new Set((await traffic).split("\n"));
-  const metrics = await machine.output(
-    `curl -s http://${address}:${planned.metrics.port}/metrics | grep reuses; systemctl stop haproxy`,
-  );
+  await machine.output("systemctl stop haproxy");
   assert.deepEqual([...statuses], ["200"]);
-  assert.match(metrics, new RegExp(`server="${serverName}"} [1-9]`));
 }
