@@ -79,14 +79,17 @@ test("the first deployment serves the configured release, never the sample", asy
 test("open requests finish on the old release before the switch; tar and zip archives are supported", async () => {
   await buildRelease("two", wsgiAppReturning("two"));
   execFileSync("tar", ["-czf", join(folder, "two.tar.gz"), "-C", join(folder, "two"), "."]);
-  const slow = requestApp(first, FIRST, "/slow");
+  const slow = first.output(`curl -sS --max-time 200 http://${FIRST.internal}:${FIRST.port}/slow`);
   await until(
     "the slow request to connect",
     () => first.output(`ss -Htn state established 'sport = :${FIRST.port}'`),
     (said) => said !== "",
   );
   const two = await readRelease("two.tar.gz");
-  assertDone(await deployRelease(first, FIRST, two));
+  const deployed = deployRelease(first, FIRST, two);
+  await until("the drain", () => first.output("ls /run/ha-cluster/leaving"), Boolean, { seconds: 120 });
+  await first.output("touch /run/draining");
+  assertDone(await deployed);
   assert.equal(await slow, "one");
   assert.equal(await requestApp(first, FIRST), "two");
 
@@ -109,6 +112,7 @@ test("a release is rolled back if it does not load, or if its push was killed", 
     "the new release to be linked",
     () => readCurrentRelease(first),
     (path) => path === late.path,
+    { seconds: 120, intervalMs: 200 },
   );
   await first.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await killed).code, 0);
@@ -193,6 +197,18 @@ test("switch-release.sh lists the releases, and switches back to the previous on
   const after = parseServerReleases("app1", await first.output("/opt/ha-cluster/switch-release.sh --list"));
   assert.deepEqual([after.running, resolveRelease(after, "previous")], [previous, seen.running]);
   assert.equal(resolveRelease(after, "no-such"), undefined);
+});
+
+test("the output of a failed run is found even if the run ended before journald read it", async () => {
+  const run = (word: string) => `systemd-run -q --wait --collect --unit=brief sh -c 'echo ${word}; false' || :`;
+  const signalJournald = (signal: string) => `systemctl kill -s ${signal} systemd-journald`;
+  await first.output(`${run("earlier")}; journalctl --sync
+    ${signalJournald("STOP")}; ${run("cause")}; ${signalJournald("CONT")}; journalctl --sync`);
+  assert.equal(
+    await first.output("HERE=/opt/ha-cluster; . $HERE/worker-state.sh; print_failed_run_output brief.service"),
+    "cause",
+  );
+  assert.equal(await first.output("journalctl -q -o verbose --grep ^cause$ | grep -c INVOCATION_ID || :"), "0");
 });
 
 test("workers use the application's release and environment, and are removed with their stack file entry", async () => {

@@ -6,11 +6,13 @@ import { assertDone } from "./databases";
 import type { Machine } from "./machine";
 import type { ShellResult } from "./shell";
 
-/** The source of a WSGI application that returns `word` for every path. `/slow` takes 4 s. */
-export const wsgiAppReturning = (word: string): string => `import time
+/** The source of a WSGI application that returns `word` for every path. `/slow` ends 2 s after /run/draining appears. */
+export const wsgiAppReturning = (word: string): string => `import os, time
 def application(environ, start):
     if environ["PATH_INFO"] == "/slow":
-        time.sleep(4)
+        while not os.path.exists("/run/draining"):
+            time.sleep(0.1)
+        time.sleep(2)
     start("200 OK", [])
     return [b"${word}"]
 `;

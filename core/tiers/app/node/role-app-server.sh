@@ -284,13 +284,11 @@ $(summarize_app_output <"$INCOMING/loading")"
 # Prints the application's last log lines, the output of its last crash, and the output of the runtime's optional
 # startup_errors hook.
 app_failure_logs() {
-    local invocation
     recent_logs app
     [ ! -e "$STATIC_UNIT" ] || [ "$(unit_property app-static NRestarts)" = 0 ] || recent_logs app-static
     if [ "$(unit_property app NRestarts)" != 0 ]; then
-        invocation=$(journalctl -q -n 1 -o cat --output-fields=INVOCATION_ID UNIT=app.service UNIT_RESULT=exit-code)
         echo "The application keeps exiting. The output of its last failed run:"
-        journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | summarize_app_output
+        print_failed_run_output app.service | summarize_app_output
     elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ] && [ "${APP_CHECK_RESULT#[1-5]}" = "$APP_CHECK_RESULT" ]; then
         echo "Check that the application listens on 0.0.0.0, on the port in \$PORT."
     fi

@@ -37,9 +37,15 @@ has_worker_failed() {
         MESSAGE_ID=$RUN_FAILED_MESSAGE MESSAGE_ID=$RUN_SUCCEEDED_MESSAGE | grep -c $RUN_FAILED_MESSAGE)" -eq "$2" ]
 }
 
-print_worker_failure_output() {
-    journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(journalctl -q -n 1 -o cat --output-fields=INVOCATION_ID _PID=1 \
-        "UNIT=app-worker-$1.service" MESSAGE_ID=$RUN_FAILED_MESSAGE)"
+# print_failed_run_output UNIT: prints the output of the service's last failed run. If that run ended before journald
+# read its first line, the lines lack its invocation ID. They are then selected by time, with those of later runs.
+print_failed_run_output() {
+    local id started
+    id=$(journalctl -q -n 1 -o cat --output-fields=INVOCATION_ID _PID=1 "UNIT=$1" MESSAGE_ID=$RUN_FAILED_MESSAGE)
+    [ -n "$id" ] || return 0
+    if journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$id" | grep -a ''; then return; fi
+    started=$(journalctl -q -o short-unix _PID=1 "INVOCATION_ID=$id" | sed -n '1s/ .*//p')
+    journalctl -q -o cat --since="@$started" "_SYSTEMD_UNIT=$1"
 }
 
 # Prints "NAME standby|stopped|crashing|running" for each worker.
