@@ -54,12 +54,12 @@ export function registerStoreBackupTests(
   let id: string, originalData: string;
   const runOnAllServers = (script: string) => Promise.all(store().servers.map((each) => each.output(script)));
   const machine = ({ name }: Pick<BackupNode, "name">) => store().servers.find((each) => each.name === name)!;
-  const runScheduledBackups = async () =>
-    (
-      await runOnAllServers(
-        "systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed",
-      )
-    ).join("");
+  // The test restore starts another Elasticsearch at low priority, which takes minutes beside other tests.
+  const runScheduledBackups = async () => {
+    const script = "systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed";
+    const results = await Promise.all(store().servers.map((each) => each.run(script, "", undefined, 600)));
+    return results.map(({ text }) => text).join("");
+  };
   const readWhenServing = () => store().waitForWriter().then(readAllData);
 
   function nodes(servers = store().servers): Promise<BackupNodes> {

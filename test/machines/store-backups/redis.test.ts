@@ -64,7 +64,10 @@ test("keys that expire during a restore do not fail it, and a client blocked on 
 for n in range(20000): p.set(f"brief {n}", n, px=1 + n * 6)
 p.execute()`);
   const id = parseBackupId(await takeBackup());
-  const waiting = assert.rejects(python(`r.delete("list"); r.blpop("list", 300)`), /Connection/);
+  await python(`r.delete("list")`);
+  // Not redis-py, which reconnects since version 6, and then rightly takes an item once the restore has ended.
+  const blpop = 'REDISCLI_AUTH="$REDIS_PASSWORD" redis-cli -h "$REDIS_HOST" BLPOP list 300';
+  const waiting = assert.rejects(store.runAsClient(blpop), /closed the connection|Connection reset/);
   await until(
     "the client to block on the list",
     () => python(`print(r.info("clients")["blocked_clients"])`),
