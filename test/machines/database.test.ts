@@ -250,6 +250,8 @@ test("a password rotation keeps the application connected, and revokes the old p
   assert.deepEqual([await logsIn(first), await logsIn(other)], [true, true]);
   await accept(other);
   await serves();
+  // A login does not wait for the node to apply the change.
+  await databases[2]!.output("mariadb app -e 'SET SESSION wsrep_sync_wait = 1; SELECT i FROM t'");
   assert.deepEqual([await logsIn(first), await logsIn(other)], [false, true]);
 });
 

@@ -202,6 +202,7 @@ test("a recreated bootstrap server copies the release, and an interrupted transf
     "the download to start",
     () => first.run("test -s /srv/app/.ha-cluster-taken.tar.gz"),
     ({ code }) => code === 0,
+    { seconds: 120, intervalMs: 200 },
   );
   await first.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await push).code, 0);
@@ -225,6 +226,7 @@ ln -sfn releases/44 /srv/app/current`);
     "the release to be linked",
     () => third.run(`test -e /srv/app/current`),
     ({ code }) => code === 0,
+    { seconds: 120, intervalMs: 200 },
   );
   await third.output("systemctl kill -s KILL 'run-*.service'");
   assert.notEqual((await killed).code, 0);

@@ -272,7 +272,7 @@ function testRuntime(runtime: string, index: number, isCi: boolean): void {
           "the application to respond after the reboot",
           () => request("/").catch(String),
           (output) => output === "two 200",
-          { seconds: 30 },
+          { seconds: 120 }, // APP_START_TIMEOUT_SECONDS; Tomcat needs over 20 s on a busy host
         );
       });
 

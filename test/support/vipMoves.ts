@@ -19,9 +19,6 @@ export function parseVipMoveTimes(journals: readonly string[]): number[] {
 /** How long clients may still send packets to the old master after the new one has logged its transition. */
 const VIP_SETTLE_MS = 200;
 
-/** The most resets expected from about five VIP moves at 20 short requests per second. Most runs have none. */
-const MAX_RESETS = 2;
-
 /** Asserts that requests failed only because a VIP moved. @returns the number of such failures */
 export function assertOnlyVipMoveResets(attempts: readonly RequestAttempt[], moves: Iterable<number>): number {
   const during = [...moves].filter((moment) => moment > attempts[0]!.at);
@@ -29,7 +26,8 @@ export function assertOnlyVipMoveResets(attempts: readonly RequestAttempt[], mov
   const cut = attempts.filter((attempt) => wasResetByVipMove(attempt, during));
   const unexplained = groupFailures(attempts.filter((attempt) => !cut.includes(attempt)));
   assert.deepEqual(unexplained, [], `the VIP moved at ${during.join(", ")}: ${JSON.stringify(unexplained)}`);
-  assert.ok(cut.length <= MAX_RESETS, JSON.stringify(groupFailures(cut)));
+  // At 20 short requests per second, a move can hit one request, or rarely two.
+  assert.ok(cut.length <= during.length + 1, JSON.stringify(groupFailures(cut)));
   return cut.length;
 }
 

@@ -45,8 +45,9 @@ export async function withPostTraffic(
   await machine.output(`cat >/etc/haproxy/haproxy.cfg <<'END'\n${config}END
 rm -f /run/stop-traffic; mkdir -p /run/haproxy; systemctl restart haproxy`);
   const traffic = machine.output(`until [ -e /run/stop-traffic ]; do
-    for options in --get '-d body'; do
-        curl -s --rate 20/s -m 30 $options -o /dev/null -w '%{http_code}\\n' 'http://${address}/?[1-20]' &
+    # At equal rates the clients alternate, and round robin sends all POST requests to the same server.
+    for options in '--rate 20/s' '--rate 17/s -d body'; do
+        curl -s -m 30 $options -o /dev/null -w '%{http_code}\\n' 'http://${address}/?[1-20]' &
     done
     wait
 done`);
