@@ -205,7 +205,7 @@ test("the output of a failed run is found even if the run ended before journald 
   await first.output(`${run("earlier")}; journalctl --sync
     ${signalJournald("STOP")}; ${run("cause")}; ${signalJournald("CONT")}; journalctl --sync`);
   assert.equal(
-    await first.output("HERE=/opt/ha-cluster; . $HERE/worker-state.sh; print_failed_run_output brief.service"),
+    await first.output("HERE=/opt/ha-cluster; . $HERE/worker-state.sh; print_worker_or_app_crash brief.service"),
     "cause",
   );
   assert.equal(await first.output("journalctl -q -o verbose --grep ^cause$ | grep -c INVOCATION_ID || :"), "0");

@@ -288,7 +288,7 @@ app_failure_logs() {
     [ ! -e "$STATIC_UNIT" ] || [ "$(unit_property app-static NRestarts)" = 0 ] || recent_logs app-static
     if [ "$(unit_property app NRestarts)" != 0 ]; then
         echo "The application keeps exiting. The output of its last failed run:"
-        print_failed_run_output app.service | summarize_app_output
+        print_worker_or_app_crash app.service | summarize_app_output
     elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ] && [ "${APP_CHECK_RESULT#[1-5]}" = "$APP_CHECK_RESULT" ]; then
         echo "Check that the application listens on 0.0.0.0, on the port in \$PORT."
     fi

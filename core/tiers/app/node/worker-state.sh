@@ -37,9 +37,9 @@ has_worker_failed() {
         MESSAGE_ID=$RUN_FAILED_MESSAGE MESSAGE_ID=$RUN_SUCCEEDED_MESSAGE | grep -c $RUN_FAILED_MESSAGE)" -eq "$2" ]
 }
 
-# print_failed_run_output UNIT: prints the output of the service's last failed run. If that run ended before journald
+# print_worker_or_app_crash UNIT: prints the output of the service's last failed run. If that run ended before journald
 # read its first line, the lines lack its invocation ID. They are then selected by time, with those of later runs.
-print_failed_run_output() {
+print_worker_or_app_crash() {
     local id started
     id=$(journalctl -q -n 1 -o cat --output-fields=INVOCATION_ID _PID=1 "UNIT=$1" MESSAGE_ID=$RUN_FAILED_MESSAGE)
     [ -n "$id" ] || return 0

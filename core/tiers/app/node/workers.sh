@@ -120,7 +120,7 @@ is_worker_busy() { ps -ww -e -o stat=,cgroup= | grep "^[RD].*/app-worker-$1\.ser
 
 report_worker_failure() {
     local output
-    output=$(print_failed_run_output "app-worker-$1.service" | summarize_app_output)
+    output=$(print_worker_or_app_crash "app-worker-$1.service" | summarize_app_output)
     if [ -e "$WORKER_BASELINE_FILE" ] && ! grep -qxF -e "$1" "$WORKER_BASELINE_FILE"; then
         fail "worker $1 failed after it started. Its output:
 ${output:-    (none)}"
