@@ -134,7 +134,14 @@ for folder in ${folders.join(" ")} /var/tmp; do cp -a $folder ${DISK}/; mount --
     await onAll(`${leave(-300)}; cat /dev/zero >${DISK}/filler || :`);
     await waitForRefusal();
     const writer = await assertSurvived();
-    await on(writer, `cd / && echo 'DROP TABLE big' | ${superuser}`);
+    // For a few seconds after the last loss of space, the superuser's statements are ended too.
+    await until(
+      "the table to be dropped",
+      () => on(writer, `cd / && echo 'DROP TABLE IF EXISTS big' | ${superuser}`),
+      () => true,
+      { seconds: 15 },
+    );
+    assert.match(await query("SELECT count(*) FROM big"), /does(n't| not) exist/);
     await onAll(leave(-300));
     // As in a resize. The first node has more room afterwards, but writes wait for the last.
     for (const at of [writer, ...otherNodes(writer)]) {
