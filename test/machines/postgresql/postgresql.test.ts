@@ -226,6 +226,11 @@ test("a standby takes a full copy if the primary no longer has the WAL that it n
     for (const each of ["SELECT txid_current()", "SELECT pg_switch_wal()", "CHECKPOINT"])
       await cluster.sql(writer, each);
   assert.match(assertDone(await cluster.push(away)).stdout, /taking a full copy/);
+  await until(
+    "both standbys to have a slot that keeps WAL",
+    () => cluster.sql(writer, "SELECT count(*) FROM pg_replication_slots WHERE wal_status IN ('reserved', 'extended')"),
+    (said) => said === "2",
+  );
 });
 
 test("no write is lost when a datacenter is removed, each remaining node is stopped in turn, and it is added again", async (t) => {

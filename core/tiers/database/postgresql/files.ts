@@ -124,6 +124,8 @@ function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode, sett
   const retry = Math.floor((leaderTtl - 1) / 2);
   // Commits wait this long (by default a minute) for a synchronous standby that can reach etcd but not the writer.
   const sender = `postgresql.parameters.wal_sender_timeout=${leaderTtl * 1000}`;
+  // Patroni 4 would keep an absent member's slot, and never recreates one that has exceeded max_slot_wal_keep_size.
+  const slots = "member_slots_ttl=0";
   return `${renderClusterMemberSettings(cluster, node)}
 NAME=${node.name}
 CLUSTER=${cluster.name}
@@ -132,7 +134,7 @@ DATABASE_USER=${cluster.user}
 EXTENSIONS="${settings.extensions.join(" ")}"
 EXTENSION_PACKAGES="${settings.extensionPackages.join(" ")}"
 SLOW_QUERY_TIME=1s
-SETTINGS="synchronous_mode=true failsafe_mode=${String(failsafe)} synchronous_mode_strict=${String(strict)} ttl=${leaderTtl} loop_wait=1 retry_timeout=${retry} ${sender}"
+SETTINGS="synchronous_mode=true ${slots} failsafe_mode=${String(failsafe)} synchronous_mode_strict=${String(strict)} ttl=${leaderTtl} loop_wait=1 retry_timeout=${retry} ${sender}"
 ${renderTlsSettings(cluster)}`;
 }
 
