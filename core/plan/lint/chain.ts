@@ -1,5 +1,5 @@
 import { createHash, X509Certificate } from "node:crypto";
-import { createSecureContext, rootCertificates } from "node:tls";
+import { rootCertificates } from "node:tls";
 import type { Problem } from "../../config/problems";
 
 /** A defect of a certificate chain that does not depend on the service that uses it. */
@@ -15,7 +15,7 @@ const ANY_KEY_USAGE_OID = "2.5.29.37.0";
 /**
  * OpenSSL security level 2, which Debian and browsers require: 112 bits of security (SSL_CTX_set_security_level(3)).
  */
-const OPENSSL_SECURITY_LEVEL = "DEFAULT@SECLEVEL=2";
+const MIN_KEY_BITS = { modulus: 2048, curve: 224 };
 
 export const NEW_CERTIFICATE_HINT =
   "request it from your certificate authority, and set the certificate and its key as described in docs/configuration.md";
@@ -125,19 +125,13 @@ function* checkValidityPeriod(
   }
 }
 
-/**
- * Loads the certificate with OpenSSL, as haproxy does, and explains a failure. OpenSSL ignores a root's own signature.
- */
+/** Explains why haproxy's OpenSSL would refuse to load the certificate. OpenSSL ignores a root's own signature. */
 function findCertificateWeakness(certificate: X509Certificate): string | undefined {
-  try {
-    createSecureContext({ cert: certificate.toString(), ciphers: OPENSSL_SECURITY_LEVEL });
-    return undefined;
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === "ERR_SSL_EE_KEY_TOO_SMALL") return "has a key that is too short";
-    if (code === "ERR_SSL_CA_MD_TOO_WEAK") return "is signed with SHA-1 or a weaker hash";
-    return `cannot be loaded (${code ?? "unknown"})`;
-  }
+  const { bits = Infinity } = certificate.toLegacyObject();
+  const minimum = certificate.publicKey.asymmetricKeyType === "ec" ? MIN_KEY_BITS.curve : MIN_KEY_BITS.modulus;
+  if (bits < minimum) return "has a key that is too short";
+  const hasWeakHash = /md[245]|sha1(?!\d)/i.test(certificate.signatureAlgorithm ?? "");
+  return hasWeakHash && !isIssuerOf(certificate, certificate) ? "is signed with SHA-1 or a weaker hash" : undefined;
 }
 
 function shortCertificateSubject(certificate: X509Certificate): string {
