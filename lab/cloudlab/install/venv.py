@@ -8,14 +8,15 @@ from ..base.lock import exclusive
 from ..base.run import run
 from ..settings import CACHE, LAB
 
-UV = "uv==0.13.9"
+UV = "uv==0.14.1"
 REQUIREMENTS = LAB / "requirements.txt"  # of the OpenStack services
 TEST_REQUIREMENTS = LAB / "requirements-dev.txt"
-PYTHON = "/usr/bin/python3"
+PYTHON = "/usr/bin/python3"  # Debian's, which only installs uv
+PYTHON_VERSION = (LAB.parent / ".python-version").read_text().strip()  # of the environments
 
 
 def path() -> Path:
-    return CACHE / f"venv-{fingerprint(REQUIREMENTS, UV, os.path.realpath(PYTHON))}"
+    return CACHE / f"venv-{fingerprint(REQUIREMENTS, UV, PYTHON_VERSION)}"
 
 
 def python() -> Path:
@@ -29,14 +30,14 @@ def ensure() -> None:
 
 def ensure_for_tests() -> Path:
     """The tests' environment; returns its folder."""
-    target = CACHE / f"venv-{fingerprint(REQUIREMENTS, TEST_REQUIREMENTS, UV, os.path.realpath(PYTHON))}"
+    target = CACHE / f"venv-{fingerprint(REQUIREMENTS, TEST_REQUIREMENTS, UV, PYTHON_VERSION)}"
     _ensure(target, "--requirement", TEST_REQUIREMENTS, "--constraint", REQUIREMENTS)
     return target
 
 
 def ensure_for(requirements: Path) -> Path:
     """An environment of one's own, of pinned requirements; returns its folder."""
-    target = CACHE / f"venv-{fingerprint(requirements, UV, os.path.realpath(PYTHON))}"
+    target = CACHE / f"venv-{fingerprint(requirements, UV, PYTHON_VERSION)}"
     _ensure(target, "--requirement", requirements)
     return target
 
@@ -58,7 +59,7 @@ def _ensure(target: Path, *what) -> None:
         remove_tree(target)
         uv = _ensure_uv()
         env = {k: v for k, v in os.environ.items() if k not in ("PYTHONPATH", "VIRTUAL_ENV")}
-        run(uv, "venv", "--quiet", "--python", PYTHON, target, env=env)
+        run(uv, "venv", "--quiet", "--python", PYTHON_VERSION, target, env=env)
         run(uv, "pip", "install", "--quiet", "--compile-bytecode", "--python", target / "bin/python", *what, env=env)
         complete.touch()
 
