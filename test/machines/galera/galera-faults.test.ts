@@ -54,7 +54,7 @@ test("system accounts cannot log in remotely, and application servers cannot rea
   application.powerOff();
 });
 
-test("a push retries exactly once when MariaDB exits while connecting to its peers", async () => {
+test("a push retries up to four times when MariaDB exits while connecting to its peers", async () => {
   // There is no known way to trigger this failure, so fake its log message.
   const failNextStarts = (times: number) =>
     on(
@@ -68,9 +68,9 @@ systemctl daemon-reload`,
     );
   await failNextStarts(9);
   assert.match((await cluster.push(0)).stderr, /MariaDB failed to start/);
-  assert.equal(await on(0, "wc -l </run/stumbles"), "7");
-  await failNextStarts(1);
-  assert.match(assertDone(await cluster.push(0)).stdout, /retrying once[^]*joined and synced/);
+  assert.equal(await on(0, "wc -l </run/stumbles"), "4");
+  await failNextStarts(2);
+  assert.match(assertDone(await cluster.push(0)).stdout, /retry 2 of 4[^]*joined and synced/);
   await cluster.waitForWriter();
 });
 

@@ -4,6 +4,7 @@ set -eu
 
 SYNC_STALL_SECONDS=180 # how long to wait for a Galera sync that makes no progress
 JOIN_DEADLINE_SECONDS=700 # time limit to join Galera, from the start of push.sh (components/remote.ts allows 900 s)
+JOIN_RETRIES=4 # how often to start MariaDB again after a transient failure
 MARIADB_DATA_DIR=/var/lib/mysql
 SST_JOINER_PATTERN='wsrep_sst_[a-z_]* --role joiner'
 
@@ -43,12 +44,12 @@ read_transfer_progress() {
     galera_wsrep_status last_committed
 }
 
-# On a busy host, MariaDB sometimes exits on connecting to its peers, before it changes any data. The next start works.
+# On a busy host, MariaDB sometimes exits on connecting to its peers, before it changes any data. A later start works.
 is_transient_join_failure() { recent_logs mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
 
 # wait_for_sync OLD_PID: waits until a MariaDB process other than OLD_PID is synced with the cluster.
 wait_for_sync() {
-    local last_progress last_progress_at status progress may_retry=yes
+    local last_progress last_progress_at status progress retries=0
     last_progress='' last_progress_at=$(uptime_centiseconds)
     while :; do
         status=0
@@ -56,10 +57,10 @@ wait_for_sync() {
         case $status in
         0) return ;;
         2)
-            if [ $may_retry = no ] || ! is_transient_join_failure; then fail "MariaDB failed to start:
+            if [ $retries = $JOIN_RETRIES ] || ! is_transient_join_failure; then fail "MariaDB failed to start:
 $(recent_logs mariadb)"; fi
-            log "mariadb: exited while connecting to the other nodes; retrying once"
-            may_retry=no
+            retries=$((retries + 1))
+            log "mariadb: exited while connecting to the other nodes; retry $retries of $JOIN_RETRIES"
             systemctl start --no-block mariadb
             ;;
         esac
