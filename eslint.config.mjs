@@ -63,6 +63,10 @@ export default tseslint.config(
       // tsc already tells classes apart by their private members.
       "@typescript-eslint/no-unsafe-class-instance-assignment": "off",
       "@typescript-eslint/no-unsafe-enum-assignment": "off",
+      // This rule would reject `return value satisfies never`, which makes a switch exhaustive.
+      "@typescript-eslint/no-unsafe-never": "off",
+      // Declarations state their types, even where tsc could infer them.
+      "@typescript-eslint/no-unnecessary-type-annotations": "off",
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
     },
   },
@@ -84,9 +88,14 @@ export default tseslint.config(
     },
   },
   {
-    // node:test returns promises that the runner itself awaits.
+    // node:test returns promises that the runner itself awaits. Any other, such as fc.assert's, could hide a failure.
     files: ["test/**/*.ts"],
-    rules: { "@typescript-eslint/no-floating-promises": "off" },
+    rules: {
+      "@typescript-eslint/no-floating-promises": [
+        "error",
+        { allowForKnownSafeCalls: [{ from: "package", package: "node:test", name: ["test", "describe", "it", "suite"] }] },
+      ],
+    },
   },
   {
     files: ["test/**/*.ts"],

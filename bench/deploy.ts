@@ -2,7 +2,7 @@ import "../harness/isolateEnvironment";
 import assert from "node:assert/strict";
 import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { create as createTar } from "tar";
+import { createSync as createTar } from "tar";
 import { execOrThrow } from "../clients/exec";
 import { ROOT } from "../clients/lab/paths";
 import { createPrivateFolder } from "../clients/privateFolder";
@@ -109,7 +109,7 @@ async function compareBytes(): Promise<void> {
     const received = await measureRelease("two");
     // The archive that `pulumi up` uploads to each server; see clients/readReleases.ts.
     const file = join(folder, "release.tar.gz");
-    createTar({ file, cwd: shop, gzip: { level: 1 }, portable: true, sync: true }, ["."]);
+    createTar({ file, cwd: shop, gzip: { level: 1 }, portable: true }, ["."]);
     printComparison("KiB", statSync(file).size / 1024, received / 1024);
   } finally {
     site.close();

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
 import type { PackedArchive } from "../core/tiers/app/release";
 
-export async function hashStream(stream: AsyncIterable<Buffer> | Buffer[]): Promise<string> {
+export async function hashStream(stream: AsyncIterable<Uint8Array> | Buffer[]): Promise<string> {
   const hash = createHash("sha256");
   for await (const chunk of stream) hash.update(chunk);
   return hash.digest("hex");

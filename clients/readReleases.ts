@@ -1,8 +1,8 @@
-import { createHash, type Hash } from "node:crypto";
+import { createHash } from "node:crypto";
 import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
-import { create, list } from "tar";
+import { create } from "tar";
 import { openPromise as openZip } from "yauzl";
 import { formatKeyPath, quote } from "../core/config/schema/messages";
 import type { Problem } from "../core/config/problems";
@@ -13,6 +13,7 @@ import { hashStream, readArchiveHashAndSize } from "./hashStream";
 import { findProjectFiles } from "./findProjectFiles";
 import { findIgnoredEnvFiles, listReleasePaths } from "./listReleasePaths";
 import { readImageRelease } from "./images/readImageRelease";
+import { readTarEntries } from "./readTarEntries";
 import type { ReleaseContents, ReleaseEntry } from "./releaseContents";
 import { findOwnDatabase } from "../core/tiers/database/users/groupAccounts";
 import { IMAGE_FORMATS_DESCRIPTION, parseImageReference } from "../core/tiers/app/container/imageReference";
@@ -250,23 +251,12 @@ async function readReleaseEntry(folder: string, path: string): Promise<ReleaseEn
 
 async function readTarRelease(file: string): Promise<ReleaseContents> {
   const parts: ReleaseEntry[] = [];
-  const sums: [ReleaseEntry, Hash, number][] = [];
-  await list({
-    file,
-    strict: true,
-    onReadEntry: (entry) => {
-      const { type, mode = 0, size, linkpath = "" } = entry;
-      const path = entry.path.replace(/^\.\//, "");
-      if (type === "Directory") return;
-      const part = { path, fingerprint: `-> ${linkpath}`, bytes: size };
-      parts.push(part);
-      if (linkpath !== "") return;
-      const hash = createHash("sha256");
-      sums.push([part, hash, mode]);
-      entry.on("data", (chunk: Buffer) => hash.update(chunk));
-    },
-  });
-  for (const [part, hash, mode] of sums) part.fingerprint = formatFileFingerprint(hash.digest("hex"), mode);
+  for await (const entry of readTarEntries(file)) {
+    const { type, mode = 0, size, linkpath = "" } = entry;
+    if (type === "Directory") continue;
+    const fingerprint = linkpath === "" ? formatFileFingerprint(await hashStream(entry.body), mode) : `-> ${linkpath}`;
+    parts.push({ path: entry.path.replace(/^\.\//, ""), fingerprint, bytes: size });
+  }
   return {
     entries: parts,
     archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(() => readArchiveHashAndSize(file)) },

@@ -18,6 +18,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5.0.0
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - run: npm run test:unit

@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto";
-import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
-import { list } from "tar";
 import { z } from "zod";
 import { IMAGE_LAYOUT_FOLDER } from "../../core/tiers/app/container/imageReference";
+import { readTarEntries } from "../readTarEntries";
 
 /** A layer, configuration or manifest. */
 export interface ImageBlob {
@@ -67,16 +68,10 @@ export async function readImageArchive(file: string): Promise<ImageArchive> {
     writeFileSync(join(layout, "index.json"), JSON.stringify({ schemaVersion: 2, manifests: index }));
     for (const { sha256, head } of metadata) writeFileSync(join(blobs, sha256), head);
     const wanted = new Set(layers.map(({ sha256 }) => sha256).filter((sha256) => !omitted.includes(sha256)));
-    await list({
-      file,
-      strict: true,
-      onReadEntry: (entry) => {
-        const { sha256 = "" } = files.get(posix.normalize(entry.path)) ?? {};
-        if (entry.type !== "File" || !wanted.delete(sha256)) return;
-        const descriptor = openSync(join(blobs, sha256), "w");
-        entry.on("data", (chunk: Buffer) => writeSync(descriptor, chunk)).on("end", () => closeSync(descriptor));
-      },
-    });
+    for await (const entry of readTarEntries(file)) {
+      const { sha256 = "" } = files.get(posix.normalize(entry.path)) ?? {};
+      if (entry.type === "File" && wanted.delete(sha256)) await writeFile(join(blobs, sha256), entry.body);
+    }
   }
   return { blobs: [...metadata, ...layers], ids: images.map(({ config }) => `sha256:${config.sha256}`), writeRelease };
 }
@@ -84,23 +79,19 @@ export async function readImageArchive(file: string): Promise<ImageArchive> {
 async function indexArchive(file: string): Promise<Map<string, ArchiveFile>> {
   const files = new Map<string, ArchiveFile>();
   const links: [path: string, target: string][] = [];
-  await list({
-    file,
-    strict: true,
-    onReadEntry: (entry) => {
-      const { type, size, linkpath = "" } = entry;
-      const path = posix.normalize(entry.path);
-      // `docker save` links to a layer that occurs twice.
-      if (linkpath !== "") links.push([path, posix.join(type === "Link" ? "." : posix.dirname(path), linkpath)]);
-      if (type !== "File") return;
-      const [hash, chunks] = [createHash("sha256"), [] as Buffer[]];
-      entry.on("data", (chunk: Buffer) => {
-        hash.update(chunk);
-        if (size <= MAX_JSON_BYTES || chunks.length === 0) chunks.push(Buffer.from(chunk));
-      });
-      entry.on("end", () => files.set(path, { sha256: hash.digest("hex"), size, head: Buffer.concat(chunks) }));
-    },
-  });
+  for await (const entry of readTarEntries(file)) {
+    const { type, size, linkpath = "" } = entry;
+    const path = posix.normalize(entry.path);
+    // `docker save` links to a layer that occurs twice.
+    if (linkpath !== "") links.push([path, posix.join(type === "Link" ? "." : posix.dirname(path), linkpath)]);
+    if (type !== "File") continue;
+    const [hash, chunks] = [createHash("sha256"), [] as Uint8Array[]];
+    for await (const chunk of entry.body) {
+      hash.update(chunk);
+      if (size <= MAX_JSON_BYTES || chunks.length === 0) chunks.push(chunk);
+    }
+    files.set(path, { sha256: hash.digest("hex"), size, head: Buffer.concat(chunks) });
+  }
   for (const [path, target] of links) if (files.has(target)) files.set(path, files.get(target)!);
   return files;
 }

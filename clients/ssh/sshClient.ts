@@ -216,8 +216,10 @@ export class SshClient {
     const ssh = spawn("ssh", ["-W", `[${address}]:${port}`, ...this.sshArguments(name)], {
       stdio: ["pipe", "pipe", "ignore"],
     });
+    // Node's types omit that a pair may consist of Node streams.
+    const pair: unknown = { writable: ssh.stdin, readable: ssh.stdout };
     // Kill ssh on close, because it would wait for minutes if the address does not respond.
-    return Duplex.from({ writable: ssh.stdin, readable: ssh.stdout }).on("close", () => ssh.kill());
+    return Duplex.from(pair as Parameters<typeof Duplex.from>[0]).on("close", () => ssh.kill());
   }
 
   /** Whether the server's sshd refuses SFTP. False if the server is unreachable. */

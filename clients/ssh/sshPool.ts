@@ -196,7 +196,7 @@ function convertPrivateKey(original: string): string {
   const pem = toOpenSshPrivateKey(original);
   if (!pem.includes("BEGIN PRIVATE KEY")) return pem;
   const key = createPrivateKey(pem);
-  return key.export({ format: "pem", type: key.asymmetricKeyType === "rsa" ? "pkcs1" : "sec1" }).toString();
+  return key.export({ format: "pem", type: key.asymmetricKeyType === "rsa" ? "pkcs1" : "sec1" });
 }
 
 /** Rejects if `work` takes too long. The timer does not keep the process alive. */

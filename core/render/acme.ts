@@ -100,7 +100,7 @@ export function renderAcmeSecretFiles(plan: Plan, node: PlannedServer, derived: 
   if (!plan.acmeCertificates || node.role !== "load-balancer") return [];
   const accountKey = derived.acmeAccountKey();
   return [
-    secretFile(ACCOUNT_KEY_FILE, accountKey.export({ format: "pem", type: "sec1" }).toString()),
+    secretFile(ACCOUNT_KEY_FILE, accountKey.export({ format: "pem", type: "sec1" })),
     secretFile(THUMBPRINT_FILE, `key ${computeJwkThumbprint(accountKey)}\n`),
     secretFile(PEER_IDENTITY_FILE, derived.acmePeerIdentity(node.internal)),
   ];

@@ -142,7 +142,7 @@ export class DerivedSecrets {
     ];
     return [
       ...versions.map((version) => this.databaseCaCertificate(version, kind)),
-      key.export({ format: "pem", type: "pkcs8" }).toString(),
+      key.export({ format: "pem", type: "pkcs8" }),
       // Older versions of node-postgres check the name "localhost" when they connect to an IP address.
       createServerCertificate(key, authority, address, kind === "ecdsa" ? ["localhost"] : []),
       ...versions

@@ -47,7 +47,7 @@ export function keyPairFromSeed(kind: KeyKind, seed: Buffer, check: Buffer, comm
       "-----END OPENSSH PRIVATE KEY-----",
       "",
     ].join("\n"),
-    pkcs8: key.export({ format: "pem", type: "pkcs8" }).toString(),
+    pkcs8: key.export({ format: "pem", type: "pkcs8" }),
     publicKey: `${type} ${publicBlob.toString("base64")} ${comment}`,
   };
 }

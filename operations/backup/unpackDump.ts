@@ -1,7 +1,7 @@
 import { createReadStream, statSync } from "node:fs";
 import { pipeline, Readable } from "node:stream";
 import { crc32, createGunzip } from "node:zlib";
-import { Parser } from "tar";
+import { entries as readTar } from "tar";
 import { type Entry, openPromise as openZip } from "yauzl";
 import { type ByteStream, convertStream, DumpFileError, peekStreamHeader, type StreamConverter } from "./byteStream";
 
@@ -112,34 +112,19 @@ async function* readZipMembers(file: string, { onProgress }: UnpackOptions): Asy
 }
 
 async function* readTarMembers(archive: ByteStream): AsyncIterable<ArchiveMember> {
-  const parts = parseTar(archive);
-  async function* read(): ByteStream {
-    for (let part = await parts.next(); Buffer.isBuffer(part.value); part = await parts.next()) yield part.value;
+  async function* read(body: AsyncIterable<Uint8Array>): ByteStream {
+    for await (const chunk of body) yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
   }
-  for await (const part of parts) if (typeof part === "string") yield { name: part, chunks: read() };
-}
-
-/** Yields each file's name, then its contents, then null. */
-async function* parseTar(archive: ByteStream): AsyncGenerator<string | Buffer | null, void> {
-  const parts: (string | Buffer | null)[] = [];
-  const errors: Error[] = [];
-  const parser = new Parser({
-    strict: true,
-    filter: (_, { size }) => size > 0,
-    onReadEntry: (entry) => {
-      parts.push(entry.path);
-      entry.on("end", () => parts.push(null)).on("data", (chunk) => parts.push(chunk));
-    },
-  });
-  parser.on("error", (error: Error) => errors.push(error));
-  for await (const chunk of archive) {
-    parser.write(chunk);
-    if (errors[0]) throw errors[0];
-    yield* parts.splice(0);
+  const input = archive[Symbol.asyncIterator]();
+  try {
+    // The reader would close its input at the archive's end, but the checksum of a compressed file comes after that.
+    const unclosable = { [Symbol.asyncIterator]: () => ({ next: () => input.next() }) };
+    for await (const entry of readTar(unclosable, { strict: true }))
+      if (entry.size > 0) yield { name: entry.path, chunks: read(entry.body) };
+    while (!(await input.next()).done);
+  } finally {
+    await input.return?.();
   }
-  parser.end();
-  if (errors[0]) throw errors[0];
-  yield* parts;
 }
 
 /** Undoes what `>` in Windows PowerShell does to a program's output: UTF-16, and CR LF for every line break. */

@@ -12,7 +12,7 @@ function compile(path) {
   const options = {
     loader: "ts",
     format: "cjs",
-    target: "node20",
+    target: "node26",
     // Node's own import() would bypass this loader.
     supported: { "dynamic-import": false },
     tsconfigRaw: { compilerOptions: { strict: true } },

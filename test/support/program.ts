@@ -84,7 +84,7 @@ export function newPrivateKey(): string {
   return generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({
     type: "pkcs1",
     format: "pem",
-  }) as string;
+  });
 }
 
 /** The folder is also the whole PATH: `pulumi` exports the scenario's state, and `ssh` reports a host without SFTP. */

@@ -58,7 +58,7 @@ export class RandomInterruptions {
     point: InterruptionPoint,
   ): Promise<boolean> {
     const { at, once, lines = 3 } = point;
-    const { signal, ...choice } = fc.sample(RANDOM_CHOICES, { numRuns: ++this.count, seed: this.seed }).at(-1)!;
+    const { signal, ...choice } = (await fc.sample(RANDOM_CHOICES, { numRuns: ++this.count, seed: this.seed })).at(-1)!;
     const [whom, nth] = [chooseTarget(choice.whom, point, command), once ? 1 : 1 + (choice.line % lines)];
     const interrupt: RunInterruption = { at, signal, whom, nth, ...(once && { once: () => once(stack) }) };
     const wasInterrupted = (await interruptRun(stack, command, interrupt)) !== undefined;

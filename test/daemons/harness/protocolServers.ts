@@ -31,7 +31,7 @@ function respondWithTrailer(request: http2.Http2ServerRequest, response: http2.H
 
 function createTcpServer(respond: (received: Buffer) => string): net.Server {
   return net.createServer((socket) => {
-    socket.on("error", () => undefined).once("data", (data) => socket.end(respond(data)));
+    socket.on("error", () => undefined).once("data", (data: Buffer) => socket.end(respond(data)));
   });
 }
 

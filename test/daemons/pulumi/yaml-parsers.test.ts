@@ -70,7 +70,7 @@ test(
   { timeout: 300_000 },
   async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(scalar, { minLength: 150, maxLength: 150 }), async (scalars) => {
+      fc.property(fc.array(scalar, { minLength: 150, maxLength: 150 }), async (scalars) => {
         const text = file(scalars.filter((each) => parseStackFile(file([each])).problems.length === 0));
         const { raw, problems } = parseStackFile(text);
         assert.deepEqual(problems, []);

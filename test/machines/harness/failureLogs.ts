@@ -12,7 +12,7 @@ grep -vE '\\((EXTERN6|INTERN)\\)|run-u' | cut -c 8-19,23-130 | tail -n 20`;
  */
 export function attachLogsOnFailure(machines: () => readonly Machine[]): void {
   afterEach(async (context) => {
-    // `context.error` exists since Node.js 20.12, but is missing from the type definitions.
+    // `context.error` is missing from the type definitions.
     const cause = (context as { error?: Error }).error?.cause;
     if (!(cause instanceof Error)) return;
     for (const machine of machines()) {

@@ -1,4 +1,4 @@
-/** A node:test reporter that writes test counts and durations as JSON for parts.ts. Node.js 20 has no summary event. */
+/** A node:test reporter that writes test counts and durations as JSON for parts.ts. */
 export default async function* reportTestCounts(events) {
   const found = { passed: 0, failed: 0, skipped: 0, secondsByFile: {} };
   for await (const { type, data } of events) {

@@ -68,7 +68,7 @@ describe("rollout order", () => {
     assert.deepEqual(countStorageDependencies(now), [0, 1, 2, 3]);
   });
 
-  test("within each role, unhealthy servers are updated before healthy ones", () => {
+  test("within each role, unhealthy servers are updated before healthy ones", async () => {
     const raw = dualStack({ stores: { redis: {} } });
     const servers = listServers(createPlan(specOf(raw)));
     assert.equal(new Set(servers.map(({ role }) => role)).size, 4);
@@ -83,7 +83,7 @@ describe("rollout order", () => {
         for (const { id } of unhealthy.filter(({ role }) => role === healthy.role))
           assert.ok(transitiveDependencies(dependencies, healthy.id).has(id), `${healthy.id} does not wait for ${id}`);
     });
-    fc.assert(property, { numRuns: scaledRunCount(15) });
+    await fc.assert(property, { numRuns: scaledRunCount(15) });
   });
 
   test("a new witness and the other servers of its datacenter are added after all their peers are updated", () => {

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { create } from "tar";
+import { createSync } from "tar";
 import { readImageArchive } from "../../../../clients/images/readImageArchive";
 import { temporaryFolder } from "../../../support/folder";
 
@@ -21,7 +21,7 @@ function writeArchive(files: Files): string {
     if (typeof content === "object" && "link" in content) symlinkSync(content.link, join(cwd, name));
     else writeFileSync(join(cwd, name), content);
   }
-  create({ file: `${cwd}.tgz`, cwd, gzip: true, sync: true }, ["."]);
+  createSync({ file: `${cwd}.tgz`, cwd, gzip: true }, ["."]);
   return `${cwd}.tgz`;
 }
 

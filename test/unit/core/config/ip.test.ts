@@ -31,17 +31,17 @@ const network: fc.Arbitrary<Network> = ip.chain(({ family, value }) =>
 );
 const last = (net: Network): Ip => nthIp(net, networkSize(net) - 1n);
 
-test("formatting and parsing an address returns the same address", () => {
-  fc.assert(fc.property(ip, (ip) => assert.deepEqual(parseIp(formatIp(ip)), ip)));
+test("formatting and parsing an address returns the same address", async () => {
+  await fc.assert(fc.property(ip, (ip) => assert.deepEqual(parseIp(formatIp(ip)), ip)));
 });
 
-test("formatting and parsing a network returns the same network", () => {
-  fc.assert(fc.property(network, (net) => assert.deepEqual(parseNetwork(formatNetwork(net)), net)));
+test("formatting and parsing a network returns the same network", async () => {
+  await fc.assert(fc.property(network, (net) => assert.deepEqual(parseNetwork(formatNetwork(net)), net)));
 });
 
-test("every spelling of an IPv6 address is read as the same one", () => {
+test("every spelling of an IPv6 address is read as the same one", async () => {
   const groups = fc.array(fc.integer({ min: 0, max: 0xffff }), { minLength: 8, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(groups, (groups) => {
       const long = groups.map((group) => group.toString(16).padStart(4, "0").toUpperCase()).join(":");
       const short = groups.map((group) => group.toString(16)).join(":");
@@ -52,8 +52,8 @@ test("every spelling of an IPv6 address is read as the same one", () => {
   );
 });
 
-test("a network contains its first and last address, but not the adjacent addresses", () => {
-  fc.assert(
+test("a network contains its first and last address, but not the adjacent addresses", async () => {
+  await fc.assert(
     fc.property(network, (net) => {
       assert.ok(networkContainsIp(net, nthIp(net, 0n)) && networkContainsIp(net, last(net)));
       assert.ok(!networkContainsIp(net, nthIp(net, -1n)) && !networkContainsIp(net, nthIp(net, networkSize(net))));
@@ -61,12 +61,14 @@ test("a network contains its first and last address, but not the adjacent addres
   );
 });
 
-test("a network of one family contains nothing of the other", () => {
-  fc.assert(fc.property(network, ip, (net, ip) => assert.ok(net.family === ip.family || !networkContainsIp(net, ip))));
+test("a network of one family contains nothing of the other", async () => {
+  await fc.assert(
+    fc.property(network, ip, (net, ip) => assert.ok(net.family === ip.family || !networkContainsIp(net, ip))),
+  );
 });
 
-test("two networks overlap if and only if one contains the other", () => {
-  fc.assert(
+test("two networks overlap if and only if one contains the other", async () => {
+  await fc.assert(
     fc.property(network, network, (a, b) => {
       assert.equal(networksOverlap(a, b), containsNetwork(a, b) || containsNetwork(b, a));
       assert.equal(networksOverlap(a, b), networksOverlap(b, a));
@@ -74,8 +76,8 @@ test("two networks overlap if and only if one contains the other", () => {
   );
 });
 
-test("a subnet is inside its network, and does not overlap the next subnet", () => {
-  fc.assert(
+test("a subnet is inside its network, and does not overlap the next subnet", async () => {
+  await fc.assert(
     fc.property(network, fc.nat({ max: 16 }), fc.nat({ max: 1000 }), (net, longer, index) => {
       const length = Math.min(net.prefixLength + longer, WIDTH[net.family]);
       const count = 1 << (length - net.prefixLength);
@@ -86,8 +88,8 @@ test("a subnet is inside its network, and does not overlap the next subnet", () 
   );
 });
 
-test("a network's expansion subnets cover each enclosing network completely, without overlaps", () => {
-  fc.assert(
+test("a network's expansion subnets cover each enclosing network completely, without overlaps", async () => {
+  await fc.assert(
     fc.property(network, fc.nat({ max: 12 }), (net, shorter) => {
       const length = Math.max(0, net.prefixLength - shorter);
       const whole = { ...net, prefixLength: length, first: (net.first >> width(net, length)) << width(net, length) };

@@ -45,13 +45,13 @@ test("a malformed block is reported with its number", () => {
   ]);
 });
 
-test("OpenSSL reads every certificate of any damaged text that validation accepts", () => {
+test("OpenSSL reads every certificate of any damaged text that validation accepts", async () => {
   const damage = fc.record({
     at: fc.nat(CHAIN.length),
     cut: fc.integer({ min: 0, max: 40 }),
     put: fc.constantFrom("", "\n", " ", "-", "\r\n", "-----\n", "\n# issued by\n"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(damage, { maxLength: 2 }), fc.constantFrom("\n", "", " "), (all, between) => {
       const whole = [CERTIFICATE, OTHER_CERTIFICATE].map((each) => each.trim()).join(between);
       const certificate = all.reduce((now, { at, cut, put }) => now.slice(0, at) + put + now.slice(at + cut), whole);

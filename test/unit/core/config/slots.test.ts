@@ -228,7 +228,7 @@ const steps = fc.array(step, { minLength: 1, maxLength: 12 });
 describe("adding, removing or resizing datacenters, groups, VIPs and services never moves other servers", () => {
   const through = (
     next: (file: StackSections, spec: Spec, planned: Plan) => { file: StackSections; standing: DeployedLayout },
-  ): void =>
+  ): Promise<void> =>
     fc.assert(
       fc.property(steps, (all) => {
         let { file, standing } = { file: INITIAL_SECTIONS, standing: NOTHING_DEPLOYED };
@@ -247,23 +247,23 @@ describe("adding, removing or resizing datacenters, groups, VIPs and services ne
       { numRuns: scaledRunCount(10) },
     );
 
-  test("with slots read from the deployed state", () => {
-    through((file, _, planned) => ({ file, standing: deployedLayout(parseDeployedState(stateOf(planned))) }));
+  test("with slots read from the deployed state", async () => {
+    await through((file, _, planned) => ({ file, standing: deployedLayout(parseDeployedState(stateOf(planned))) }));
   });
 
-  test("with slots pinned in the stack file, and no state", () => {
-    through((file, spec) => ({ file: withPinnedSlots(file, spec), standing: NOTHING_DEPLOYED }));
+  test("with slots pinned in the stack file, and no state", async () => {
+    await through((file, spec) => ({ file: withPinnedSlots(file, spec), standing: NOTHING_DEPLOYED }));
   });
 });
 
-test("the files of remaining servers change only in lines that mention added or removed servers", () => {
+test("the files of remaining servers change only in lines that mention added or removed servers", async () => {
   // The one exception is each server's share of the database connections.
   const render = (plan: Plan) =>
     renderConfigTextByServer(
       { ...plan, appServers: plan.appServers.map((server) => ({ ...server, databaseShare: undefined })) },
       SAMPLES,
     );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       let file = INITIAL_SECTIONS;
       let before = createPlan(specOf(file, NOTHING_DEPLOYED)!);

@@ -310,8 +310,8 @@ function assertWellFormedResult(raw: unknown): void {
   formatProblems(result.problems, "Pulumi.dev.yaml");
 }
 
-test("validate returns a result for arbitrary JSON", () => {
-  fc.assert(
+test("validate returns a result for arbitrary JSON", async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(json, fc.dictionary(fc.constantFrom(...Object.keys(good), "__proto__", "vip"), json)),
       assertWellFormedResult,
@@ -320,11 +320,11 @@ test("validate returns a result for arbitrary JSON", () => {
   );
 });
 
-test("validate returns a result for any corruption of a valid stack", () => {
-  fc.assert(fc.property(damaged, assertWellFormedResult), { numRuns: 500 });
+test("validate returns a result for any corruption of a valid stack", async () => {
+  await fc.assert(fc.property(damaged, assertWellFormedResult), { numRuns: 500 });
 });
 
-test("the order of keys in the file changes neither the spec nor the problems", () => {
+test("the order of keys in the file changes neither the spec nor the problems", async () => {
   const shuffled = (stack: Record<string, unknown>) =>
     fc
       .shuffledSubarray(Object.keys(stack), { minLength: Object.keys(stack).length })
@@ -340,7 +340,7 @@ test("the order of keys in the file changes neither the spec nor the problems", 
   const pairs = fc
     .oneof(fc.constant(good), damaged)
     .chain((stack) => shuffled(stack).map((other) => [stack, reversed(other)] as const));
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, ([stack, other]) => {
       const texts = [stack, other].map((raw) => JSON.stringify(validate(raw as Record<string, unknown>, "dev")));
       assert.equal(texts[0], texts[1]);

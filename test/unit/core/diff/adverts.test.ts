@@ -112,7 +112,7 @@ describe("VRRP advert compatibility between load balancers", () => {
     }
   });
 
-  test("load balancers always share a VRRP instance, for any sequence of changes and interrupted runs", () => {
+  test("load balancers always share a VRRP instance, for any sequence of changes and interrupted runs", async () => {
     const settings = [];
     for (const transport of ["unicast", "multicast"])
       for (const ipv4 of [51, 61])
@@ -123,7 +123,7 @@ describe("VRRP advert compatibility between load balancers", () => {
           }
     const setting = fc.constantFrom(...settings);
     const run = fc.record({ setting, cut: fc.option(fc.nat(6), { nil: undefined }) });
-    fc.assert(
+    await fc.assert(
       fc.property(setting, fc.array(run, { minLength: 1, maxLength: 5 }), (first, runs) => {
         let machines = [first, first, first];
         for (const { setting: next, cut = 6 } of runs) {

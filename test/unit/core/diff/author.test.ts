@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { formatRunNote, parseRunNote } from "../../../../core/diff/author";
 import { fc } from "../../../support/randomCases";
 
-test("the number and the operator of a run are read back from its note", () => {
+test("the number and the operator of a run are read back from its note", async () => {
   const authors = fc.record(
     {
       who: fc.stringMatching(/^[\w.-]+@[\w.-]+$/),
@@ -13,7 +13,7 @@ test("the number and the operator of a run are read back from its note", () => {
     },
     { requiredKeys: ["who", "at"] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), authors, (number, by) => {
       assert.deepEqual(parseRunNote(formatRunNote(number, by)), { number, who: by.who });
     }),

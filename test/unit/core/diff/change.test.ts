@@ -15,8 +15,8 @@ const NEWER_IMAGE = "debian-12-next";
 const CLOUD_WITH_NEWER_BUILD: CloudFacts = { images: { "debian-12": "id-of-a-newer-build" }, zones: {} };
 
 describe("changing the image", () => {
-  test("recreates only the servers listed in mayReplace", () => {
-    fc.assert(
+  test("recreates only the servers listed in mayReplace", async () => {
+    await fc.assert(
       fc.property(fc.subarray(ALL_SERVER_IDS), fc.constantFrom("debian-12", NEWER_IMAGE), (named, image) => {
         const { change, problems } = diffAgainstDefault(dualStack({ image, mayReplace: named }));
         assert.deepEqual(replacedServerIds(change).sort(), image === NEWER_IMAGE ? [...named].sort() : []);
@@ -115,8 +115,8 @@ describe("while a server is missing or its setup is unfinished", () => {
   const unfinished = (id: string) => without(new RegExp(`Command::${id}-config$`));
   const now = (more: RawStack = {}): RawStack => dualStack({ image: NEWER_IMAGE, mayReplace: ALL_SERVER_IDS, ...more });
 
-  test("no other server is recreated or resized", () => {
-    fc.assert(
+  test("no other server is recreated or resized", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...ALL_SERVER_IDS), fc.boolean(), (id, gone) => {
         const { change } = diffAgainstDefault(
           now({ database: { flavor: "m1.medium" } }),

@@ -204,7 +204,7 @@ function testInterruptionAtEveryStep(what: string, to: RolloutSettings, ways: Re
   }
 }
 
-test("the cluster converges after any sequence of interrupted runs and stack files", () => {
+test("the cluster converges after any sequence of interrupted runs and stack files", async () => {
   const setting = fc.record({
     port: fc.constantFrom(8080, 9000),
     processes: fc.constantFrom(1, 2, 8),
@@ -225,7 +225,7 @@ test("the cluster converges after any sequence of interrupted runs and stack fil
   });
   const cut = fc.constantFrom<InterruptionTiming | undefined>(undefined, "late", "early");
   const ended = fc.record({ setting, steps: fc.integer({ min: 1, max: 33 }), cut });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ended, { minLength: 1, maxLength: 4 }), setting, (runs, last) => {
       const world = new SimulatedCluster(planForSettings(INITIAL_SETTINGS));
       let before = INITIAL_SETTINGS;

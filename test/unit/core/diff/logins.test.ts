@@ -337,7 +337,7 @@ function stepIfDue(id: string, what: string, found: SshAccessStep | undefined, d
     : [];
 }
 
-test("interrupted key rotations never lose SSH access, and only the new keys remain at the end", () => {
+test("interrupted key rotations never lose SSH access, and only the new keys remain at the end", async () => {
   const [version, root] = [fc.integer({ min: 1, max: 4 }), fc.constantFrom(0, 0, 1, 2)];
   const file = fc.record({
     sshKey: version,
@@ -347,7 +347,7 @@ test("interrupted key rotations never lose SSH access, and only the new keys rem
     former: fc.option(root, { nil: undefined }),
   });
   const run = fc.record({ file, steps: fc.integer({ min: 0, max: 50 }), known: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 6 }), file, (runs, last) => {
       const world = new KeyRotationSimulator();
       for (const { file: each, steps, known } of runs) world.up(each, steps, known);
@@ -439,7 +439,7 @@ test("a server kept after an interrupted deletion loses the SSH and host keys th
   assert.deepEqual(hostKeyRemovals["db-dc1"], { versions: [1], label: "without host key 1", isDue: true });
 });
 
-test("the host key from user data is trusted only before the first login or after a rebuild", () => {
+test("the host key from user data is trusted only before the first login or after a rebuild", async () => {
   const some = fc.subarray(IDS);
   const property = fc.property(some, some, some, (have, fresh, rebuilt) => {
     const state = stateOf(DEPLOYED_PLAN).map((each): StateResource => {
@@ -455,5 +455,5 @@ test("the host key from user data is trusted only before the first login or afte
     const believed = have.filter((id) => [...fresh, ...rebuilt].includes(id));
     assert.deepEqual(firstHostKeys, Object.fromEntries(believed.map((id) => [id, `of ${id}`])));
   });
-  fc.assert(property, { numRuns: scaledRunCount(20) });
+  await fc.assert(property, { numRuns: scaledRunCount(20) });
 });

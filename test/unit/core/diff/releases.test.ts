@@ -69,7 +69,7 @@ test("the summary describes a release change", () => {
   assert.deepEqual(lines("one", "one"), []);
 });
 
-test("exactly one server runs the migration, before any other server of its group, including new ones", () => {
+test("exactly one server runs the migration, before any other server of its group, including new ones", async () => {
   const size = fc.integer({ min: 1, max: 3 });
   const sizes = fc.record({ dc1: size, dc2: size, dc3: size });
   /** Each step has the group sizes, and whether the previous migration server is missing from the state. */
@@ -81,7 +81,7 @@ test("exactly one server runs the migration, before any other server of its grou
         api: { release: "api", migrate: "true" },
       },
     });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       let [state, former]: [StateResource[], string | undefined] = [[], undefined];
       for (const [step, lost] of all) {
@@ -116,7 +116,7 @@ test("exactly one server runs the migration, before any other server of its grou
         state = stateOf(now);
       }
     }),
-    { numRuns: scaledRunCount(20), includeErrorInReport: true },
+    { numRuns: scaledRunCount(20) },
   );
 });
 

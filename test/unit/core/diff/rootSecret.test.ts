@@ -72,7 +72,7 @@ describe("the root secret of a new cluster", () => {
     for (const phrase of PHRASES) assert.deepEqual(refused(phrase, made, parseDeployedState(stateOf(made))), []);
   });
 
-  test("is accepted if it is random, in any encoding", () => {
+  test("is accepted if it is random, in any encoding", async () => {
     const letters = (all: string) => (bytes: Uint8Array) => [...bytes].map((each) => all[each % all.length]).join("");
     const writings = [
       (bytes: Uint8Array) => Buffer.from(bytes).toString("base64"),
@@ -80,7 +80,7 @@ describe("the root secret of a new cluster", () => {
       (bytes: Uint8Array) => Buffer.from(bytes).toString("hex"),
       letters("abcdefghijklmnopqrstuvwxyz234567"),
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.noShrink(fc.constant(null).map(() => randomBytes(33))),
         fc.constantFrom(...writings),

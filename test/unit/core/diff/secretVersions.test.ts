@@ -101,8 +101,8 @@ describe("rotating the database password", () => {
     known: fc.boolean(),
   });
 
-  test("interrupted runs never lock an application out, and only the last version remains at the end", () => {
-    fc.assert(
+  test("interrupted runs never lock an application out, and only the last version remains at the end", async () => {
+    await fc.assert(
       fc.property(fc.array(run, { maxLength: 6 }), fc.integer({ min: 1, max: 3 }), (runs, last) => {
         const world = new PasswordRotationSimulator();
         for (const { version, steps, known } of runs) world.up(version, steps, known);

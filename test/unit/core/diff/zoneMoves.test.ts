@@ -118,10 +118,10 @@ describe("changing a datacenter's availability zone", () => {
     );
   });
 
-  test("moves never exceed a zone's capacity, and are allowed whenever a valid order exists", () => {
+  test("moves never exceed a zone's capacity, and are allowed whenever a valid order exists", async () => {
     const zone = fc.constantFrom("dc1", "dc2", "dc3", "dc4", "dc5");
     const second = fc.subarray(["dc1", "dc2", "dc3"]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(zone, { minLength: 3, maxLength: 3 }), second, ([a, b, c], wide) => {
         const wanted: Record<string, string> = { dc1: a!, dc2: b!, dc3: c! };
         const now = stackWithZones(wanted, ALL_SERVER_IDS);

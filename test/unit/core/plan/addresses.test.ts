@@ -30,13 +30,13 @@ describe("addresses assigned by the provider", () => {
     assert.deepEqual({ ...written, external }, createPlan(specOf(dualStack())));
   });
 
-  test("are assigned to the slots in the listed order, from the start of each range", () => {
+  test("are assigned to the slots in the listed order, from the start of each range", async () => {
     const spans = fc.shuffledSubarray(
       ["203.0.113.20", "203.0.113.30-203.0.113.31", "203.0.113.40/31", "203.0.113.50-203.0.113.59"],
       { minLength: 3 },
     );
     const slots = fc.shuffledSubarray([1, 2, 3], { minLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(spans, slots, fc.integer({ min: 1, max: 0x600 }), (list, [dc1, dc2, dc3], first) => {
         const datacenters = { dc1: { slot: dc1 }, dc2: { slot: dc2 }, dc3: { slot: dc3 } };
         const planned = given(list, `2001:db8:45:${first.toString(16)}::/64`, { datacenters });
@@ -90,9 +90,9 @@ describe("addresses", () => {
   const withCounts = (app: object, worker: object): Plan =>
     createPlan(specOf(dualStack({ appServers: { app: { perDatacenter: app }, worker: { perDatacenter: worker } } })));
 
-  test("no two servers share an address or a /64, and all addresses are inside their networks", () => {
+  test("no two servers share an address or a /64, and all addresses are inside their networks", async () => {
     const internal = parseNetwork("198.51.100.0/24")!;
-    fc.assert(
+    await fc.assert(
       fc.property(counts, counts, (app, worker) => {
         const servers = listServers(withCounts(app, worker));
         assert.equal(new Set(servers.map((node) => node.internal)).size, servers.length);
@@ -102,8 +102,8 @@ describe("addresses", () => {
     );
   });
 
-  test("adding an application server changes no other address, up to ten per datacenter", () => {
-    fc.assert(
+  test("adding an application server changes no other address, up to ten per datacenter", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 9 }), (count) => {
         const one = { dc1: 1, dc2: 1, dc3: 1 };
         const before = listServers(withCounts({ ...one, dc1: count }, one));

@@ -26,8 +26,8 @@ const below: fc.Arbitrary<RequestMatch> = fc
   .tuple(match, fc.constantFrom(".a.org", ".b.a.org"))
   .map(([{ path }, suffix]) => ({ domainSuffix: suffix, ...(path !== undefined && { path }) }));
 
-test("the most specific match comes first, across all services", () => {
-  fc.assert(
+test("the most specific match comes first, across all services", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(match, below), { minLength: 2, maxLength: 8 }), (all) => {
       const sorted = all.toSorted(compareBySpecificity);
       for (const [index, one] of sorted.entries())

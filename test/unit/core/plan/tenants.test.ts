@@ -102,8 +102,8 @@ const CONFLICT_CASES: Record<
 describe("stack files of customers on one network", () => {
   const two = fc.uniqueArray(fc.integer({ min: 0, max: 7 }), { minLength: 2, maxLength: 2 });
 
-  test("stacks with separate addresses do not conflict", () => {
-    fc.assert(
+  test("stacks with separate addresses do not conflict", async () => {
+    await fc.assert(
       fc.property(two, ([a, b]) => {
         const [own, other] = [tenantFor(allocate(a!)), tenantFor(allocate(b!))];
         assert.deepEqual(findConflicts(own, other), []);
@@ -113,8 +113,8 @@ describe("stack files of customers on one network", () => {
   });
 
   for (const [what, { allocate: taken, here, there }] of Object.entries(CONFLICT_CASES)) {
-    test(`if two stacks share ${what}, each reports the keys of both files`, () => {
-      fc.assert(
+    test(`if two stacks share ${what}, each reports the keys of both files`, async () => {
+      await fc.assert(
         fc.property(two, ([a, b]) => {
           const theirs = allocate(b!);
           const own = tenantFor({ ...allocate(a!), ...taken(theirs) });

@@ -11,7 +11,7 @@ import { OS_RELEASES } from "../../../../core/config/hosts";
 const KEEPALIVED_1_RELEASES = ["ubuntu-16.04", "ubuntu-18.04"];
 
 for (const release of [...KEEPALIVED_1_RELEASES, "ubuntu-20.04"])
-  test(`${release}: adverts stay the same, whichever VIPs have IPv6`, () => {
+  test(`${release}: adverts stay the same, whichever VIPs have IPv6`, async () => {
     const names = ["www", "api", "mail"];
     const groupWith = (dual: readonly string[]) => {
       const vips = names.map((name, index): [string, object] => [
@@ -26,7 +26,7 @@ for (const release of [...KEEPALIVED_1_RELEASES, "ubuntu-20.04"])
         .syncGroup;
     };
     const all = getPlannedVrrpSettings(groupWith(names));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.subarray(names, { minLength: 1 }), (dual) => {
         const group = groupWith(dual);
         assert.deepEqual(getPlannedVrrpSettings(group), all);

@@ -37,7 +37,7 @@ describe("bundle", () => {
 
   const FILES = fc
     .dictionary(
-      fc.constantFrom("/etc/a", "/etc/b", "/etc/b/c"),
+      fc.constantFrom<string>("/etc/a", "/etc/b", "/etc/b/c"),
       fc.constantFrom("\n", "a\n", "a\n\n", "a ==> b\n==>\n"),
     )
     .map((texts) =>
@@ -46,8 +46,8 @@ describe("bundle", () => {
         .map((path) => ({ path, mode: "0640" as const, text: texts[path]! })),
     );
 
-  test("a bundle is parsed into the files that it was built from", () => {
-    fc.assert(
+  test("a bundle is parsed into the files that it was built from", async () => {
+    await fc.assert(
       fc.property(FILES, (files) => {
         assert.deepEqual(
           parseBundle(bundleFiles(files)),
@@ -57,14 +57,14 @@ describe("bundle", () => {
     );
   });
 
-  test("the difference between two bundles turns one into the other", () => {
+  test("the difference between two bundles turns one into the other", async () => {
     const bundles = FILES.map(bundleFiles);
-    fc.assert(fc.property(bundles, bundles, (old, now) => applyBundleDiff(old, diffBundles(old, now)) === now));
+    await fc.assert(fc.property(bundles, bundles, (old, now) => applyBundleDiff(old, diffBundles(old, now)) === now));
   });
 
-  test("a compacted bundle omits the shared texts, and expands to the original", () => {
+  test("a compacted bundle omits the shared texts, and expands to the original", async () => {
     const texts = fc.array(fc.constantFrom("", "a", "b", "a\nb", "==", "b\na\n"), { minLength: 1, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(texts, fc.subarray(["a\n", "b\n", "a\nb\n"]), (all, common) => {
         const scripts = common.map((text, index) => ({ path: `/opt/${index}.conf`, mode: "0755" as const, text }));
         const known = extractSharedFileContents(

@@ -72,7 +72,7 @@ describe("derived secrets", () => {
     }
   });
 
-  test("changing the version of one secret changes only that secret", () => {
+  test("changing the version of one secret changes only that secret", async () => {
     const all = (versions: Partial<SecretVersions>): Record<keyof SecretVersions, string> => {
       const given = { ...INITIAL_SECRET_VERSIONS, ...versions };
       const of = new DerivedSecrets("another horse battery staple, thirty-two at least", given);
@@ -84,7 +84,7 @@ describe("derived secrets", () => {
       };
     };
     const kind = fc.constantFrom(...(Object.keys(INITIAL_SECRET_VERSIONS) as (keyof SecretVersions)[]));
-    fc.assert(
+    await fc.assert(
       fc.property(kind, fc.integer({ min: 2, max: 1_000_000 }), (changed, version) => {
         const [before, now] = [all({}), all({ [changed]: version })];
         for (const [name, secret] of Object.entries(now))

@@ -31,8 +31,8 @@ const PLANS = fc
     return { plan: createPlan(specOf(stack(keys))), limit, tls: "tls" in database ? database.tls : "none" };
   });
 
-test("the facts that are read from rendered files are those of the plan", () => {
-  fc.assert(
+test("the facts that are read from rendered files are those of the plan", async () => {
+  await fc.assert(
     fc.property(PLANS, ({ plan, limit, tls }) => {
       const configs = toConfigs(renderConfigTextByServer(plan, SAMPLES));
       const { address, port, readPort } = plan.database!;

@@ -9,8 +9,8 @@ const VERSIONS = fc
   .tuple(fc.constantFrom(1, 2, 11), fc.option(fc.stringMatching(/^[0-9a-f]{8}$/), { nil: undefined, freq: 2 }))
   .map(([number, fingerprint]) => formatSecretVersion(number, fingerprint));
 
-test("the SSH user and both key versions are read back", () => {
-  fc.assert(
+test("the SSH user and both key versions are read back", async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^[a-z_][\w-]{0,8}$/), VERSIONS, VERSIONS, (user, sshKey, hostKeys) => {
       const secretVersions = { ...INITIAL_SECRET_VERSIONS, sshKey, hostKeys };
       const stored = formatSshUserAndKeyVersions({ sshUser: user, secretVersions });

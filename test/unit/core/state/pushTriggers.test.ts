@@ -9,8 +9,8 @@ import { fc } from "../../../support/randomCases";
 
 const EVENTS = ["leaves", "leaves, again", "port 8080 to 9090", "port 8080 to 909", "m1.small to m1.large"];
 
-test("a trigger names exactly its events, and differs from the previous one", () => {
-  fc.assert(
+test("a trigger names exactly its events, and differs from the previous one", async () => {
+  await fc.assert(
     fc.property(fc.subarray(EVENTS, { minLength: 1 }), fc.nat(20), fc.boolean(), (events, number, isComplete) => {
       const first = computePushTrigger(undefined, events, true, { number, isComplete });
       const repeated = computePushTrigger(first, events, true, { number, isComplete });

@@ -15,10 +15,10 @@ const BUNDLES = fc
   .dictionary(fc.constantFrom("/etc/a", "/etc/b", "/etc/c"), fc.constantFrom("one\n", "two\n", "shared\n"))
   .map((files) => bundleFiles(Object.entries(files).map(([path, text]) => ({ path, mode: "0644", text }))));
 
-test("after an interrupted run, the stored record yields the full files that a server may have", () => {
+test("after an interrupted run, the stored record yields the full files that a server may have", async () => {
   const texts = bundleFiles([{ path: "/opt/ha-cluster/shared.conf", mode: "0755", text: SHARED["shared.conf"] }]);
   const compact = (bundle: string): string => compactBundle(bundle, SHARED);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(BUNDLES, { minLength: 3, maxLength: 3 }), ([deployed, left, planned]) => {
       const push = { urn: "x::lb-dc1-config", type: REMOTE_COMMAND_TYPE, inputs: { stdin: compact(deployed!) } };
       const cluster = { urn: "x::cluster", type: CLUSTER_TYPE, inputs: { texts } };

@@ -27,9 +27,9 @@ function createLogChain(base: string, from: number, ends: number[], tags = {}) {
 
 const parseChains = (...all: object[][]) => parseLogChains(JSON.stringify(all.flat()));
 
-test("a point in time is recoverable only if the base backup and all log segments up to it exist", () => {
+test("a point in time is recoverable only if the base backup and all log segments up to it exist", async () => {
   const whole = createLogChain("a", 10, [10, 12, 14, 16]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(whole), (there) => {
       for (let second = 9; second <= 17; second++) {
         const needed = whole.slice(0, 2 + Math.ceil((second - 10) / 2));

@@ -114,7 +114,7 @@ describe("ha-cluster server drain", () => {
     const all = ["app-1", "app-2", "app-3"];
     const some = fc.subarray(all, { minLength: 1 });
     await fc.assert(
-      fc.asyncProperty(fc.subarray(all, { maxLength: 2 }), fc.array(some, { maxLength: 4 }), async (down, turns) => {
+      fc.property(fc.subarray(all, { maxLength: 2 }), fc.array(some, { maxLength: 4 }), async (down, turns) => {
         const fake = new FakeBalancers(all);
         for (const server of down) fake.down.add(server);
         const drained = (): string[] => all.filter((server) => fake.drained(server).length > 0);

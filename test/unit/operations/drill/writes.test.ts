@@ -124,8 +124,8 @@ create_drill_table; write_drill_record 12; write_drill_record 1; list_drill_reco
 });
 
 describe("a drill's test writes", () => {
-  test("a write counts as lost exactly if it was acknowledged and cannot be read back", () => {
-    fc.assert(
+  test("a write counts as lost exactly if it was acknowledged and cannot be read back", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.record({ ok: fc.boolean(), there: fc.boolean() })), (all) => {
         const lines = all.map(({ ok }, at) => `${at * 200} ${at} ${ok ? 5 : "-"}\n`).join("");
         const kept = all.flatMap(({ there }, at) => (there ? at : [])).join(" ");

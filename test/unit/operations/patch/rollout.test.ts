@@ -106,15 +106,15 @@ describe("patch order", () => {
   test("however the VIPs move, patches each server once, role by role, and standby load balancers first", async () => {
     const balancers = ["acme-lb-dc1", "acme-lb-dc2", "acme-lb-dc3", undefined];
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 3 }).chain((count) => fc.shuffledSubarray(createPatchTargets(count))),
-        fc.infiniteStream(fc.constantFrom(...balancers)),
+        fc.iterator(fc.constantFrom(...balancers), { minLength: Infinity }),
         async (some, masters) => {
           const fake = new FakeCluster();
           fake.on = ({ name, role, id }) => {
             const waiting = some.filter((each) => each.role === role && !fake.listPatchedIds().includes(each.id));
             if (role === "load-balancer" && waiting.length > 0) assert.notEqual(name, fake.active, id);
-            fake.active = masters.next().value as string | undefined;
+            fake.active = masters.next().value;
             return {};
           };
           const planned = some.map((server) => ({ ...server, facts: { ...UP_TO_DATE, updates: [UPDATE] } }));
@@ -211,7 +211,7 @@ describe("stopping a patch rollout", () => {
       },
     ];
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...ids), fc.constantFrom(...ways), async (fails, way) => {
+      fc.property(fc.constantFrom(...ids), fc.constantFrom(...ways), async (fails, way) => {
         const fake = new FakeCluster();
         fake.on = (server) => (server.id === fails ? way(fake, server) : {});
         const { done, remaining, stopped } = await fake.runRollout(planThreeDatacenters());

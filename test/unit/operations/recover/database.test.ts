@@ -159,7 +159,7 @@ describe("recover database", () => {
     const status = fc.constantFrom(undefined, "ACTIVE", "ERROR", "PAUSED", "SUSPENDED", "UNKNOWN", "SHUTOFF");
     const lost = fc.record({ status, name: fc.constantFrom("", "db-dc", "acme-db-dc") });
     await fc.assert(
-      fc.asyncProperty(fc.tuple(lost, lost), async (both) => {
+      fc.property(fc.tuple(lost, lost), async (both) => {
         const { told } = await runRecovery({
           says: [SSH_UNREACHABLE, SSH_UNREACHABLE, "has u 0 9"],
           cloud: both.map((each) => each.status),

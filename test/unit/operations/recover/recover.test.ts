@@ -51,8 +51,8 @@ function listCloudIdsInState({ resources = [] }: ExportedDeployment): string[] {
 }
 
 describe("recovering from an interrupted run", () => {
-  test("after an interruption at any point, the state has each cloud resource exactly once and nothing is deleted", () => {
-    fc.assert(
+  test("after an interruption at any point, the state has each cloud resource exactly once and nothing is deleted", async () => {
+    await fc.assert(
       fc.property(arbitraryOutcomes(3, "done", "made", "asked", "not begun", "remade"), (drawn) => {
         const { deployment, cloud, ids } = simulateInterruptedRun(3, (_, index) => drawn[index]!);
         const { deployment: after, decision } = importCloudResourcesIntoState(deployment, cloud);
@@ -269,8 +269,8 @@ test("the deployed state lists pending creates, except pushes and resources that
 });
 
 describe("a state that is older than the cloud", () => {
-  test("imports the missing resources that the preview would create, together with their parents", () => {
-    fc.assert(
+  test("imports the missing resources that the preview would create, together with their parents", async () => {
+    await fc.assert(
       fc.property(arbitraryOutcomes(2, "done", "made"), (drawn) => {
         const { deployment, cloud, resources } = simulateInterruptedRun(2, (_, index) => drawn[index]!);
         const component: StateResource = {

@@ -56,8 +56,8 @@ describe("a state that predates a secret rotation", () => {
     hostKeys: fc.constant(1),
   });
 
-  test("the next run uses the SSH key that the servers accept, and keeps the applications' current password valid", () => {
-    fc.assert(
+  test("the next run uses the SSH key that the servers accept, and keeps the applications' current password valid", async () => {
+    await fc.assert(
       fc.property(versions, versions, versions, (before, truth, wanted) => {
         const now = planWithVersions(wanted);
         const state = stateWith(before);

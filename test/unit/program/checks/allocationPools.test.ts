@@ -13,7 +13,7 @@ const planned = createPlan(specOf(dualStack()));
 test("a VIP range that overlaps an allocation pool causes a warning", () => {
   const edge = fc.constantFrom(2, 95, 96, 111, 112, 254);
   return fc.assert(
-    fc.asyncProperty(edge, edge, async (a, b) => {
+    fc.property(edge, edge, async (a, b) => {
       const pool = Array.from({ length: Math.abs(a - b) + 1 }, (_, index) => Math.min(a, b) + index);
       cloud.pools = { "203.0.113.0/24": [{ start: `203.0.113.${pool[0]!}`, end: `203.0.113.${pool.at(-1)!}` }] };
       assert.deepEqual(

@@ -50,7 +50,7 @@ let http: Server;
 let url: string;
 
 before(async () => {
-  pulumi.runtime.setMocks({
+  await pulumi.runtime.setMocks({
     newResource: () => {
       throw new Error("nothing is made");
     },

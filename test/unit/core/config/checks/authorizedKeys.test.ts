@@ -28,8 +28,8 @@ const key = fc.oneof(
 
 const problems = (ann: string): unknown[] => [...checkAuthorizedKeys({ ssh: { authorizedKeys: { ann } } })];
 
-test("accepts complete public keys with or without a comment, and rejects truncated ones", () => {
-  fc.assert(
+test("accepts complete public keys with or without a comment, and rejects truncated ones", async () => {
+  await fc.assert(
     fc.property(
       key,
       fc.constantFrom("", " ann@laptop", " ann, her second one\n"),

@@ -136,7 +136,7 @@ describe("the private key for existing hosts", () => {
       type,
       format: "pem",
       ...(passphrase !== undefined && { cipher: "aes-256-cbc", passphrase }),
-    }) as string;
+    });
 
   for (const [what, key] of [
     ["in OpenSSH format", seeded],

@@ -88,7 +88,7 @@ interface NetworkHistory {
 }
 
 describe("repeatedly enlarging the internal network never changes server addresses", () => {
-  const through = (next: (spec: Spec) => NetworkHistory): void =>
+  const through = (next: (spec: Spec) => NetworkHistory): Promise<void> =>
     fc.assert(
       fc.property(growthScenario, ({ cidrs: [first, ...larger], slots }) => {
         const vip = formatIp(nthIp(parseNetworkOrThrow(first!), 1n));
@@ -112,12 +112,12 @@ describe("repeatedly enlarging the internal network never changes server address
       { numRuns: scaledRunCount(6) },
     );
 
-  test("with the original network read from the deployed state", () => {
-    through((spec) => ({ standing: deployedLayout(parseDeployedState(stateOf(createPlan(spec)))) }));
+  test("with the original network read from the deployed state", async () => {
+    await through((spec) => ({ standing: deployedLayout(parseDeployedState(stateOf(createPlan(spec)))) }));
   });
 
-  test("with the original network in internal.builtAs, and no state", () => {
-    through((spec) => ({ standing: NOTHING_DEPLOYED, builtAs: pinnedOriginalNetwork(spec) }));
+  test("with the original network in internal.builtAs, and no state", async () => {
+    await through((spec) => ({ standing: NOTHING_DEPLOYED, builtAs: pinnedOriginalNetwork(spec) }));
   });
 });
 

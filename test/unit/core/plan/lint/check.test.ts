@@ -121,8 +121,8 @@ const stack: fc.Arbitrary<RawStack> = fc
     );
   });
 
-test("the plan of a valid stack has no errors", () => {
-  fc.assert(
+test("the plan of a valid stack has no errors", async () => {
+  await fc.assert(
     fc.property(stack, (raw) => {
       const spec = specOf(raw);
       const planned = createPlan(spec);

@@ -45,11 +45,11 @@ test("the rendered files match the plan", () => {
   for (const planned of PLANS) assert.deepEqual(problemsWith(planned, String), []);
 });
 
-test("a dropped, duplicated or altered routing or firewall line is detected", () => {
+test("a dropped, duplicated or altered routing or firewall line is detected", async () => {
   const decides =
     /^ +(bind |server |virtual_router_id |priority |advert_int |\w+_src_ip |\d+[.:]|.* accept comment ).*\n/gm;
   const edits = [() => "", (line: string) => line + line, (line: string) => line.replace(/\d/, "7$&")];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...PLANS), fc.nat(), fc.constantFrom(...edits), (planned, at, edit) => {
       const lines = [planned.loadBalancers[0]!, ...planned.databases.slice(0, 1)]
         .flatMap((node) => renderServerFiles(planned, node, SAMPLES))

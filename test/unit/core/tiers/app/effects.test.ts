@@ -55,12 +55,12 @@ function readBackend({ haproxy }: PlannedLoadBalancer): { limit: number | undefi
 }
 
 for (const [runtime, runtimeKeys] of Object.entries(KEYS_BY_RUNTIME))
-  test(`${runtime}: one run can change any combination of a group's keys`, () => {
+  test(`${runtime}: one run can change any combination of a group's keys`, async () => {
     const group = fc
       .tuple(...runtimeKeys, ...COMMON_KEYS)
       .map((parts) => Object.assign({ runtime }, ...parts) as RawStack);
     const endpoints = choose({ port: 9000 }, { port: 9000, databasePort: 3307, vip: "198.51.100.2" });
-    fc.assert(
+    await fc.assert(
       fc.property(group, group, endpoints, (oldKeys, newKeys, moved) => {
         const [before, plan] = [planGroup(oldKeys), planGroup(newKeys, moved)];
         const deployed = parseDeployedState(stateOf(before));

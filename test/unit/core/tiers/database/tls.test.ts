@@ -44,10 +44,10 @@ describe("database.tls", () => {
     assert.deepEqual(findChangeProblems({ now: stackWithTls("required"), state: () => [] }), []);
   });
 
-  test("after an interrupted run, allows only finishing or reverting that step", () => {
+  test("after an interrupted run, allows only finishing or reverting that step", async () => {
     const servers = ["db-dc1", "db-dc2", "db-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];
     const pushed = new Map(stateOf(PLANS[2]!).map((each) => [each.urn, each]));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.subarray(servers, { minLength: 1, maxLength: 5 }), (done) => {
         const state = (all: StateResource[]) =>
           all.map((each) => (done.some((id) => each.urn.endsWith(`::${id}-config`)) ? pushed.get(each.urn)! : each));
@@ -203,7 +203,7 @@ describe("the databases' certificates", () => {
     );
   });
 
-  test("pass OpenSSL verification for their address with the CA of any included version, even of a previous root secret", (t) => {
+  test("pass OpenSSL verification for their address with the CA of any included version, even of a previous root secret", async (t) => {
     const folder = temporaryFolder();
     t.after(() => folder.remove());
     const now = { sshKey: "1.a", hostKeys: "1.a", vrrpPassword: "1.a", databasePassword: "1.a" } as const;
@@ -215,7 +215,7 @@ describe("the databases' certificates", () => {
       return spawnSync("openssl", words.split(" "), { cwd: folder.path }).status === 0;
     };
     const version = fc.constantFrom(1, 2, "1.a" as const);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(version, { minLength: 1, maxLength: 2 }), version, (versions, trusted) => {
         for (const kind of ["ed25519", "ecdsa"] as const) {
           const [text, authority] = [

@@ -20,7 +20,7 @@ import { changedFiles } from "../../../../../core/render/bundle";
 import { parseDeployedState } from "../../../../../core/state/parseState";
 import { ServerFiles } from "../../../../../core/state/ServerFiles";
 
-test("adding or removing a witness changes only the database servers' member list and firewall, for any name and slot", () => {
+test("adding or removing a witness changes only the database servers' member list and firewall, for any name and slot", async () => {
   const three = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: 3, maxLength: 3 });
   const engines = fc.constantFrom(...Object.keys(DATABASE_ENGINES));
   const property = fc.property(
@@ -68,7 +68,7 @@ test("adding or removing a witness changes only the database servers' member lis
       );
     },
   );
-  fc.assert(property, { numRuns: scaledRunCount(8) });
+  await fc.assert(property, { numRuns: scaledRunCount(8) });
 });
 
 test("a witness needs no external address, and can have its own flavor", () => {

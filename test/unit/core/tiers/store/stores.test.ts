@@ -58,8 +58,8 @@ describe("stores", () => {
     assert.match(diffStacks(WITH_UNUSED_REDIS, WITH_USED_REDIS).told, /app-dc1-1: .*the application restarts/);
   });
 
-  test("load balancers mark an unresponsive Redis as down after the same time as the Sentinels", () => {
-    fc.assert(
+  test("load balancers mark an unresponsive Redis as down after the same time as the Sentinels", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 500, max: 30_000 }), (downAfter) => {
         const text = renderConfigTextByServer(
           createPlan(specOf(dualStack({ stores: { redis: { downAfter } } }))),
@@ -184,9 +184,9 @@ describe("stores", () => {
     assert.equal(findings("dev-redis-dc2", { units: new Map() }).length, 4);
   });
 
-  test("verify requires all load balancers to agree on each store's writer", () => {
+  test("verify requires all load balancers to agree on each store's writer", async () => {
     const all = fixture.createDeployedCluster(fixture.createStateResources({ stores }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom("a", "b", "c"), { minLength: 3, maxLength: 3 }), (writers) => {
         const seen = fixture.createHealthyObservations(all);
         for (const [at, { facts }] of seen.inspections

@@ -150,11 +150,11 @@ testRefusedChange(
   /set it to 8.19.10 or higher/,
 );
 
-test("Elasticsearch refuses exactly the downgrades, while MongoDB allows patch version changes in both directions", () => {
+test("Elasticsearch refuses exactly the downgrades, while MongoDB allows patch version changes in both directions", async () => {
   const refused = (name: string, from: string, to: string): boolean =>
     findChangeProblems({ before: stackWithStore(name, { version: from }), now: stackWithStore(name, { version: to }) })
       .length > 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(120), fc.nat(120), (from, to) => {
       assert.equal(refused("elasticsearch", `8.19.${from}`, `8.19.${to}`), to < from);
       assert.equal(refused("mongodb", `8.0.${from}`, `8.0.${to}`), false);

@@ -300,13 +300,13 @@ describe("one finding per cause", () => {
   });
 });
 
-test("a state with any resources missing causes no exception, and every incomplete server has a finding", () => {
+test("a state with any resources missing causes no exception, and every incomplete server has a finding", async () => {
   const resources = createStateResources();
   const parts = resources.flatMap((each, index) =>
     [INSTANCE_TYPE, REMOTE_COMMAND_TYPE, PORT_TYPE].includes(each.type) ? [index] : [],
   );
   const names = Object.keys(resources[0]!.outputs!.servers as object);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(parts), fc.subarray(names), fc.boolean(), (gone, unnamed, silent) => {
       const left = createStateResources().filter((_, index) => !gone.includes(index));
       const root = left[0]!.outputs! as { servers?: Record<string, unknown>; ssh: Record<string, unknown> };

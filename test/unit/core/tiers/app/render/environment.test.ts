@@ -24,10 +24,10 @@ describe("the customer's environment variables", () => {
     ]);
   });
 
-  test("values are escaped so that systemd reads them unchanged", () => {
+  test("values are escaped so that systemd reads them unchanged", async () => {
     // Parses a double-quoted value like systemd 252 (src/basic/env-file.c).
     const read = (line: string): string => /^A="(.*)"\n$/.exec(line)![1]!.replaceAll(/\\(["\\`$])/g, "$1");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('"', "\\", "`", "$", "'", " ", "a", "#", ";", "ä") }), (value) => {
         const line = renderEnvironmentVariables([["A", value]]);
         assert.equal(read(line), value);

@@ -19,11 +19,11 @@ const dumpOf = (rows: readonly string[]): string =>
   `row of none\ntable t\n${rows.map((row) => `row ${row}\n`).join("")}end\ntable u\nend\nwhole\n`;
 const ROWS = fc.array(fc.constantFrom("", "a", "b", "table u", "end", "whole", "ë"), { maxLength: 5 });
 
-test("two dumps have equal checksums exactly if they have the same rows, counting duplicates and ignoring order", () => {
+test("two dumps have equal checksums exactly if they have the same rows, counting duplicates and ignoring order", async () => {
   const pairs = ROWS.chain((rows) =>
     fc.tuple(fc.constant(rows), fc.oneof(ROWS, fc.shuffledSubarray(rows, { minLength: rows.length }))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, ([a, b]) => {
       const [ofA, ofB] = [computeTableChecksums(dumpOf(a)), computeTableChecksums(dumpOf(b))];
       assert.match(ofA!, new RegExp(`^${a.length} [0-9a-f]{16} t\n0 0{16} u\n$`));

@@ -59,8 +59,8 @@ describe("PostgreSQL", () => {
     ]);
   });
 
-  test("changing `strict`, `leaderTtl` or the datacenters restarts no node, and yields valid Patroni timeouts", () => {
-    fc.assert(
+  test("changing `strict`, `leaderTtl` or the datacenters restarts no node, and yields valid Patroni timeouts", async () => {
+    await fc.assert(
       fc.property(keys, fc.boolean(), (written, two) => {
         const now = renderBundleFor(stack(written, two && written.strict !== true ? TWO_DATACENTERS : {}), "db-dc1");
         assert.deepEqual(

@@ -34,9 +34,9 @@ test("only database servers receive the users file, and passwords go in a root-o
   assert.ok(!bundles({ ...BLOG, users: { wp: { password, reads: ["app", "blog"] } } })["db-dc1"]!.includes(list));
 });
 
-test("names and passwords with shell or SQL metacharacters are refused without revealing the password", () => {
+test("names and passwords with shell or SQL metacharacters are refused without revealing the password", async () => {
   const marks = fc.constantFrom(..."' \" ` \\ $ ; & | ( ) < > é".split(" "), " ", "\n");
-  fc.assert(
+  await fc.assert(
     fc.property(marks, (mark) => {
       const name = `a${mark}b`;
       const { problems } = validateDatabase({
