@@ -120,7 +120,7 @@ test("the commands find the cluster and its arguments, without stack outputs or 
 for (const [command, variant, message] of [
   ["preview", "unknown", /Not known yet: rootSecret.*--skip-preview/],
   ["up", "rejected", /the vault is sealed/],
-  ["up", "stalled", /promises were still active/],
+  ["up", "stalled", /was waiting for its dependencies to resolve/],
   ["destroy", "protected", /cluster-protection.* cannot be deleted/],
 ] as const)
   test(`${command} fails and deletes no part of a deployed cluster (${variant})`, async () => {

@@ -55,7 +55,7 @@ const up = (ending: string) =>
   stack.pulumi(["up", "--yes", "--skip-preview", "--stack", "ending"], { env: { ...stack.env, ENDING: ending } });
 
 for (const [ending, description, message] of [
-  ["dependency", "a dependency never resolves", /promises were still active/],
+  ["dependency", "a dependency never resolves", /was waiting for its dependencies to resolve/],
   ["logged", "a dependency never resolves after a logged error", /a resource is still waiting for its inputs/],
   ["main", "its main function never returns", /its main function has not returned/],
   ["exit", "it calls process.exit(0)", /its main function has not returned/],
