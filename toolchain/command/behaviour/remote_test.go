@@ -75,7 +75,7 @@ func TestErrorContainsStatusCommandAndOutput(t *testing.T) {
 func TestSignalIsReported(t *testing.T) {
 	server := startServer(t)
 	it := startPlugin(t).thing(remoteCommand)
-	refused(t, it.tryCreate(props{"connection": server.connection(), "create": "kill -TERM $$"}), "signal TERM")
+	refused(t, it.tryCreate(props{"connection": server.connection(), "create": "kill -TERM $$"}), "status 143 from signal")
 }
 
 func TestFailedUpdateKeepsNothing(t *testing.T) {
