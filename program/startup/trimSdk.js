@@ -22,11 +22,19 @@ function loadOnFirstCall(file) {
 loadOnFirstCall("runtime/closure/serializeClosure.js");
 loadOnFirstCall("runtime/closure/codePaths.js");
 
+const ROOT = join(__dirname, "..", "..", "/");
+
+function isOwnFrame(frame) {
+  const file = frame.getFileName() ?? "";
+  return file.startsWith(ROOT) && !file.startsWith(`${ROOT}node_modules/`);
+}
+
 // The SDK records `new Error().stack` for every promise and resource. Apply source maps only to real errors.
+// Omit our own frames, because Pulumi would quote their source lines below the error of a failed resource.
 const formatWithSourceMaps = Error.prepareStackTrace;
 if (formatWithSourceMaps) {
   Error.prepareStackTrace = (error, frames) =>
     error.constructor === Error && error.message === ""
-      ? ["Error", ...frames].join("\n    at ")
+      ? ["Error", ...frames.filter((frame) => !isOwnFrame(frame))].join("\n    at ")
       : formatWithSourceMaps(error, frames);
 }

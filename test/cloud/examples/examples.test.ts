@@ -126,11 +126,12 @@ describe("the example stack files for Wagtail, FastAPI, Spring Boot and Redmine"
 
   test("FastAPI: holds 1,000 WebSockets while its home page answers", async (t) => {
     // Connect from the host, not the browser's network namespace: the sockets use up one IP address's connection limit.
-    const dispatcher = new Agent({ connect: { ca: CERTIFICATE, servername: HOST } });
     const sockets: WebSocket[] = [];
     t.after(() => sockets.forEach((socket) => socket.close()));
     const waitFor = (socket: WebSocket, event: string) => once(socket, event, { signal: AbortSignal.timeout(30_000) });
     while (sockets.length < 1000) {
+      // Each visitor has its own connection. A shared agent would use one HTTP/2 connection, with at most 100 streams.
+      const dispatcher = new Agent({ connect: { ca: CERTIFICATE, servername: HOST } });
       const socket = new WebSocket(`wss://${GROUPS.fastapi.vip}/echo`, { dispatcher });
       sockets.push(socket);
       await waitFor(socket, "open");

@@ -206,8 +206,10 @@ test("every metric that a rule uses is exported", async () => {
   const used = [...new Set(expressions.join(" ").match(/(?<!:)\b(ha_cluster|haproxy|node|probe|alertmanager)_\w+/g))];
   assert.ok(used.length > 30);
   const exported = await query('group by (__name__) ({job!=""})');
+  // This cluster is healthy and has no workers. The machine tests of monitoring and workers check these metrics.
+  const absent = ["ha_cluster_problem", "ha_cluster_worker_crashing", "ha_cluster_worker_started"];
   assert.deepEqual(
-    used.filter((name) => !new RegExp(`^${name}\\b`, "m").test(exported)),
+    used.filter((name) => !absent.includes(name) && !new RegExp(`^${name}\\b`, "m").test(exported)),
     [],
   );
   assert.doesNotMatch(await lab.sshOrThrow("test-lb-dc1", "curl -s 127.0.0.1:9090/api/v1/rules"), /"health":"err"/);

@@ -14,3 +14,17 @@ test("the SDK loads the compiler only once a program serializes a function, and 
   const output = await execOrThrow(process.execPath, ["-e", script], { cwd: PACKAGE_ROOT });
   assert.deepEqual(JSON.parse(output), [false, [], true, true]);
 });
+
+test("the traces that the SDK records omit ha-cluster's files, while real errors keep them", async () => {
+  const script = `require("./program/startup");
+    const { requireSuccess } = require("./clients/exec.ts");
+    const mentionsUs = (error) => error.stack.includes("clients/exec.ts");
+    let recorded;
+    try {
+      requireSuccess("command", { get code() { recorded = mentionsUs(new Error()); return 1; } });
+    } catch (error) {
+      console.log(JSON.stringify([recorded, mentionsUs(error)]));
+    }`;
+  const output = await execOrThrow(process.execPath, ["-e", script], { cwd: PACKAGE_ROOT });
+  assert.deepEqual(JSON.parse(output), [false, true]);
+});
