@@ -150,20 +150,31 @@ function renderWsrepProviderOptions(cluster: DatabaseCluster, segment: number, {
 }
 
 /**
+ * Renders the peers that a member dials. With socket.dynamic, a member that dials itself can mistake that connection for
+ * a duplicate node, and exit. At other TLS levels its own address stays, because removing it would restart every node.
+ */
+function renderClusterAddress(cluster: DatabaseCluster, own: string): string {
+  const others = cluster.possiblePeers.filter((peer) => peer !== own);
+  // An empty list would bootstrap a new cluster.
+  const omitsOwn = getDatabaseTlsLevel(cluster) === "offered" && others.length > 0;
+  return `gcomm://${(omitsOwn ? others : cluster.possiblePeers).join(",")}`;
+}
+
+/**
  * The Galera arbitrator (garbd) as quorum witness. It keeps its default name, "garb", by which the nodes recognize that
  * it cannot be a state transfer donor.
  */
 export const GALERA_WITNESS: WitnessDefinition = {
   service: "garb",
   renderScriptSettings: renderTlsSettings,
-  renderSystemdUnit: (cluster, { segment }) => `[Unit]
+  renderSystemdUnit: (cluster, { segment, address }) => `[Unit]
 Description=Galera arbitrator, which votes with the databases
 After=network-online.target nftables.service
 Wants=network-online.target
 StartLimitIntervalSec=0
 
 [Service]
-ExecStart=${SERVER_SCRIPTS_DIR}/galera-arbitrate.sh --group ${cluster.name} --address gcomm://${cluster.possiblePeers.join(",")} \\
+ExecStart=${SERVER_SCRIPTS_DIR}/galera-arbitrate.sh --group ${cluster.name} --address ${renderClusterAddress(cluster, address)} \\
     --donor ${cluster.nodes.at(-1)!.name}, \\
     --options "${renderWsrepProviderOptions(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
 RuntimeDirectory=garb
@@ -188,7 +199,7 @@ ${cluster.backup?.logDays ? BINARY_LOG_CONFIG : ""}
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so
 wsrep_cluster_name = ${cluster.name}
-wsrep_cluster_address = gcomm://${cluster.possiblePeers.join(",")}
+wsrep_cluster_address = ${renderClusterAddress(cluster, address)}
 wsrep_node_address = ${address}
 wsrep_node_name = ${name}
 wsrep_sst_method = ${isTlsLevelAtLeast(cluster, "used") ? "mariabackup" : "rsync"}
