@@ -154,10 +154,8 @@ function renderWsrepProviderOptions(cluster: DatabaseCluster, segment: number, {
  * a duplicate node, and exit. At other TLS levels its own address stays, because removing it would restart every node.
  */
 function renderClusterAddress(cluster: DatabaseCluster, own: string): string {
-  const others = cluster.possiblePeers.filter((peer) => peer !== own);
-  // An empty list would bootstrap a new cluster.
-  const omitsOwn = getDatabaseTlsLevel(cluster) === "offered" && others.length > 0;
-  return `gcomm://${(omitsOwn ? others : cluster.possiblePeers).join(",")}`;
+  const omitted = getDatabaseTlsLevel(cluster) === "offered" ? own : undefined;
+  return `gcomm://${cluster.possiblePeers.filter((peer) => peer !== omitted).join(",")}`;
 }
 
 /**

@@ -44,7 +44,7 @@ read_transfer_progress() {
     galera_wsrep_status last_committed
 }
 
-# On a busy host, MariaDB can mistake its connection to itself for a duplicate node, and exit before it changes any data.
+# On a busy host, MariaDB sometimes exits on connecting to its peers, before it changes any data.
 is_transient_join_failure() { recent_logs mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
 
 # wait_for_sync OLD_PID: waits until a MariaDB process other than OLD_PID is synced with the cluster.

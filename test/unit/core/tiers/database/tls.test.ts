@@ -171,6 +171,9 @@ describe("database.tls", () => {
     assert.deepEqual(all[0], renderConfigTextByServer(createPlan(specOf(dualStack())), SAMPLES));
     assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
     assert.equal(having("db-dc1", /socket.dynamic/), "offered");
+    // The node's peers are the two other addresses.
+    const withoutOwn = /gcomm:\/\/([\d.]+),([\d.]+)\nwsrep_node_address = (?!\1$|\2$)/m;
+    assert.equal(having("db-dc1", withoutOwn), "offered");
     assert.equal(having("db-dc1", /= mariabackup/), "used,required");
     assert.equal(having("app-dc1-1", /^DATABASE_CA_FILE=/m), "used,required");
     assert.equal(having("db-dc1", /secure_transport = 0/), "used");
