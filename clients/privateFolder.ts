@@ -1,9 +1,8 @@
-import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, statSync, utimes } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const HOUR_MS = 3600 * 1000;
-const MAX_TEMP_FOLDER_AGE_MS = 24 * HOUR_MS;
 
 /** The longest path of a Unix socket on macOS. Linux allows 107 bytes. */
 const MAX_SOCKET_PATH_BYTES = 103;
@@ -24,15 +23,21 @@ export function createPrivateFolder(name: string, parent = tmpdir()): string {
   for (const entry of readdirSync(parent).filter((each) => each.startsWith(prefix))) {
     const path = join(parent, entry);
     const { uid, mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? {};
-    // Keep a leftover folder for an hour even if its process seems gone: a container that shares the folder cannot see
-    // outside processes.
-    const maxAgeMs = hasProcessExited(Number(/-(\d+)-\w+$/.exec(entry)?.[1])) ? HOUR_MS : MAX_TEMP_FOLDER_AGE_MS;
-    if (uid === process.getuid?.() && mtimeMs! < Date.now() - maxAgeMs) rmSync(path, { recursive: true, force: true });
+    const isAbandoned = mtimeMs! < Date.now() - HOUR_MS && hasProcessExited(Number(/-(\d+)-\w+$/.exec(entry)?.[1]));
+    if (uid === process.getuid?.() && isAbandoned) rmSync(path, { recursive: true, force: true });
   }
   const path = mkdtempSync(join(parent, `${prefix}${process.pid}-`));
-  if (foldersToRemoveAtExit.push(path) === 1)
+  if (foldersToRemoveAtExit.push(path) === 1) {
     process.on("exit", () => foldersToRemoveAtExit.forEach((each) => rmSync(each, { recursive: true, force: true })));
+    setInterval(touchFolders, HOUR_MS / 6).unref();
+  }
   return path;
+}
+
+/** A container that shares the parent folder cannot see this process, and goes by the folders' age alone. */
+function touchFolders(): void {
+  const now = new Date();
+  for (const path of foldersToRemoveAtExit) utimes(path, now, now, () => undefined);
 }
 
 /**

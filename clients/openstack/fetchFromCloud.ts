@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Agent, fetch, ProxyAgent } from "undici";
+import { Agent, type Dispatcher, fetch, ProxyAgent } from "undici";
 import { type ProxySettings, selectProxy } from "./selectProxy";
 
 /** How to connect to a cloud's APIs. */
@@ -44,6 +44,18 @@ function computeRetryDelayMs(retryAfter: string, retries: number): number {
   return requested >= 0 ? requested : 2 ** retries * 1000 * (1 + Math.random());
 }
 
+/** On a redirect, fetch() would send X-Auth-Token, the password in a login's body and the client certificate along. */
+function refuseOtherOrigins(url: URL): Dispatcher.DispatcherComposeInterceptor {
+  return (dispatch) => (options, handler) => {
+    const { origin } = new URL(options.origin!);
+    if (origin !== url.origin)
+      throw new Error(
+        `it redirects to ${origin}, and credentials are not sent to another origin. If that address is right, use it in auth_url, or ask the provider to correct the service catalog`,
+      );
+    return dispatch(options, handler);
+  };
+}
+
 async function fetchOnce(
   url: URL,
   request: CloudRequest,
@@ -55,7 +67,11 @@ async function fetchOnce(
     ? new ProxyAgent({ uri: proxy.href, requestTls: tls, proxyTunnel: url.protocol === "https:" })
     : new Agent({ connect: tls });
   try {
-    const response = await fetch(url, { ...request, dispatcher, signal: AbortSignal.timeout(seconds * 1000) });
+    const response = await fetch(url, {
+      ...request,
+      dispatcher: dispatcher.compose(refuseOtherOrigins(url)),
+      signal: AbortSignal.timeout(seconds * 1000),
+    });
     // Read the body before the connection is closed.
     return new Response((await response.text()) || null, { status: response.status, headers: [...response.headers] });
   } catch (error) {

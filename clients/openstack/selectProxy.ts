@@ -26,6 +26,7 @@ function matchesNoProxyEntry({ hostname, port, protocol }: URL, entry: string): 
   const [, network = "", length] = /^(.+)\/(\d+)$/.exec(entry) ?? [];
   if (isIP(host) !== 0 && isIP(host) === isIP(network)) {
     const [range, family] = [new BlockList(), isIP(host) === 4 ? "ipv4" : "ipv6"] as const;
+    if (Number(length) > (family === "ipv4" ? 32 : 128)) return false;
     range.addSubnet(network, Number(length), family);
     return range.check(host, family);
   }

@@ -48,7 +48,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   });
 }
 
-test("a killed command's private folder is deleted after an hour, and unrelated folders are kept", () => {
+test("a killed command's private folder is deleted after an hour, and those of running commands are kept", () => {
   const ended = spawnSync(process.execPath, ["--eval", ""]).pid;
   const made = (name: string, hours: number): string => {
     const path = join(folder.path, name);
@@ -57,10 +57,10 @@ test("a killed command's private folder is deleted after an hour, and unrelated 
     utimesSync(path, at, at);
     return name;
   };
-  const go = [made(`ha-cluster-x-${ended}-abc123`, 2), made(`ha-cluster-x-${process.pid}-abc123`, 25)];
+  const go = [made(`ha-cluster-x-${ended}-abc123`, 2)];
   const stay = [
     made(`ha-cluster-x-${ended}-def456`, 0.5),
-    made(`ha-cluster-x-${process.pid}-def456`, 2),
+    made(`ha-cluster-x-${process.pid}-def456`, 25),
     made("ha-cluster-x-Ghi789", 2),
     made(`ha-cluster-y-${ended}-abc123`, 2),
   ];
@@ -73,4 +73,17 @@ test("a killed command's private folder is deleted after an hour, and unrelated 
   assert.equal(status, 0);
   const left = readdirSync(folder.path);
   assert.deepEqual([go.filter((name) => left.includes(name)), stay.filter((name) => !left.includes(name))], [[], []]);
+});
+
+test("a running command keeps its folder fresh, for commands in a container that cannot see its process", () => {
+  const program = `
+    const { statSync, utimesSync } = require("node:fs");
+    const { timers } = require("node:test").mock;
+    timers.enable({ apis: ["setInterval"] });
+    const path = require("./clients/privateFolder").createPrivateFolder("z");
+    utimesSync(path, 0, 0);
+    timers.tick(30 * 60_000);
+    process.on("beforeExit", () => (process.exitCode = statSync(path).mtimeMs > 0 ? 0 : 1));`;
+  const options = { cwd: ROOT, env: { ...process.env, TMPDIR: folder.path } };
+  assert.equal(spawnSync(process.execPath, ["--require", TYPESCRIPT_LOADER, "--eval", program], options).status, 0);
 });

@@ -125,3 +125,31 @@ test("NO_PROXY matches domains, ports and CIDR ranges, and loopback is never pro
   for (const host of ["xa.test", "c.test", "192.0.2.200"]) assert.equal(isProxied(host), true, host);
   assert.equal(isProxied("c.test", "*"), false);
 });
+
+test("an invalid prefix in NO_PROXY matches nothing, as in the provider", () => {
+  const settings = { https: "proxy.test:3128", exceptions: "192.0.2.0/33,2001:db8::/129,192.0.2.2/32" };
+  const isProxied = (host: string) => selectProxy(new URL(`https://${host}`), settings) !== undefined;
+  assert.deepEqual(["192.0.2.1", "[2001:db8::1]", "192.0.2.2"].map(isProxied), [true, true, false]);
+});
+
+test("neither the token nor the password follows a redirect to another origin", async (t) => {
+  const leaked: string[] = [];
+  const other = createServer(({ url }, response) => response.end(String(leaked.push(url!))));
+  t.after(() => other.close());
+  const origin = `http://127.0.0.1:${await listenOnLoopback(other)}`;
+  const { session } = await startCloud(t, ({ url, headers }, response) => {
+    const Location = { "/moved": "/ports", "/twice": "/away", "/away": `${origin}/ports` }[url!];
+    response.writeHead(Location ? 307 : 200, Location ? { Location } : {}).end(`["${String(headers["x-auth-token"])}"]`);
+  });
+  const refusal = new RegExp(`redirects to ${origin}, `);
+  assert.deepEqual(await session.read("network", "moved"), ["t"]);
+  await assert.rejects(session.read("network", "twice"), refusal);
+
+  const keystone = createServer((_, response) =>
+    response.writeHead(307, { Location: `${origin}/v3/auth/tokens` }).end(),
+  );
+  t.after(() => keystone.close());
+  const login = { OS_AUTH_URL: `http://127.0.0.1:${await listenOnLoopback(keystone)}`, OS_PASSWORD: "hunter2" };
+  await assert.rejects(logIn(login), refusal);
+  assert.deepEqual(leaked, []);
+});
