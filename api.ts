@@ -12,7 +12,13 @@ export type { HaClusterArgs } from "./program/haClusterArgs";
 export type { ClusterOutputs };
 
 /** The `ha-cluster:*` keys of a stack file, without the `ha-cluster:` prefix. docs/configuration.md describes them. */
-export type ClusterConfig = z.input<typeof stackFileSchema>;
+export type ClusterConfig = Omit<Keys, "backup" | "monitoring"> & {
+  backup?: Keys["backup"] | "none";
+  monitoring?: Omit<Monitoring, "alerts"> & { alerts?: Monitoring["alerts"] | "none" };
+};
+
+type Keys = z.input<typeof stackFileSchema>;
+type Monitoring = NonNullable<Keys["monitoring"]>;
 
 /** The configuration of a cluster behind a router and floating IPs; see docs/routed-network.md. */
 export type RoutedClusterConfig = Omit<ClusterConfig, "external"> & {

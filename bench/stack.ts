@@ -22,7 +22,7 @@ export function scaleStackFile(file: StackFile, servers: number): StackFile {
   file.set("customer", "bench").set("internal", { cidr: "198.18.0.0/20", vip: "198.18.0.1" });
   splitIntoServerGroups(servers - NON_APP_SERVER_COUNT).forEach((perDatacenter, index) => {
     const name = index === 0 ? "app" : `app${index + 1}`;
-    file.set(`appServers.${name}`, { runtime: "python", perDatacenter });
+    file.set(`appServers.${name}`, { runtime: "python", perDatacenter, database: "app" });
     if (index > 0) file.set(`services.web${index + 1}`, { vips: ["www"], http: 8000 + index, servers: name });
   });
   return file;

@@ -3,15 +3,21 @@ import { interruptSignal } from "../clients/interruption";
 
 export const CANCELLED_MESSAGE = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
 
+/** Asks the user for confirmation. Closed input counts as "no". */
+export async function confirm(input?: NodeJS.ReadableStream, output?: NodeJS.WritableStream): Promise<boolean> {
+  return /^y(es)?$/i.test(await ask("Continue? [y/N] ", input, output));
+}
+
 /**
- * Asks the user for confirmation. Closed input counts as "no"; readline's `question` alone would wait forever.
+ * Asks the user a question. Closed input gives an empty answer; readline's `question` alone would wait forever.
  *
  * @throws if the process receives a signal
  */
-export async function confirm(
+export async function ask(
+  question: string,
   input: NodeJS.ReadableStream = process.stdin,
   output: NodeJS.WritableStream = process.stdout,
-): Promise<boolean> {
+): Promise<string> {
   interruptSignal.throwIfAborted();
   const terminal = createInterface({ input, output });
   // While readline is active, the terminal delivers Ctrl-C as a character instead of a signal.
@@ -20,9 +26,9 @@ export async function confirm(
   interruptSignal.addEventListener("abort", close);
   const closed = new Promise<string>((resolve) => terminal.once("close", () => resolve("")));
   try {
-    const answer = await Promise.race([terminal.question("Continue? [y/N] "), closed]);
+    const answer = await Promise.race([terminal.question(question), closed]);
     interruptSignal.throwIfAborted();
-    return /^y(es)?$/i.test(answer.trim());
+    return answer.trim();
   } finally {
     interruptSignal.removeEventListener("abort", close);
     terminal.close();

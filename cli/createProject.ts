@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { isMap, isScalar, parse, parseDocument, stringify, type YAMLMap } from "yaml";
 import { listProjectDefaults, type ProjectFile } from "../core/config/projectDefaults";
@@ -9,12 +9,21 @@ import { formatProblems } from "../core/config/problems";
 import { PACKAGE_ROOT } from "../clients/project";
 import { findPassphraseVariable, getPassphrasePath } from "../clients/pulumi/passphrase";
 import { Stack } from "../clients/pulumi/stack";
+import type { Protection } from "./chooseProtection";
 import { SUBCOMMANDS } from "./program";
 import { errorMessage } from "./runCommand";
 import type { OwnConfigStack } from "../operations/adopt/generateOwnConfigStack";
 
 const ROOT_SECRET_KEY = "ha-cluster:rootSecret";
 const SCHEMA_PATH = "node_modules/ha-cluster/dist/stack.schema.json";
+
+/** Besides the packages: the state, and the logins, keys, passwords and data that operators save in a project's folder. */
+const IGNORED_FILES = [
+  ...["/node_modules/", "/state/", "/*-state.json"],
+  ...["/clouds.y*ml", "/secure.y*ml", "/*openrc*", "/.env"],
+  ...["/PASSWORD", "/key", "/*.key", "/*key.pem", "/id_*"],
+  ...["/*.sql", "/*.sql.*", "/*.dump"],
+];
 
 export interface CreateProjectOptions {
   folder: string;
@@ -27,6 +36,8 @@ export interface CreateProjectOptions {
   generatedText?: string;
   /** The stack file, configuration files and secrets of existing load balancers, to use instead of the template. */
   adopted?: OwnConfigStack;
+  /** The keys for backups and alerts, which replace those of the template or `sourceFile`. */
+  protection: Protection;
   backendUrl?: string;
   /** Whether to ignore an exported passphrase. */
   newPassphrase?: boolean;
@@ -52,6 +63,7 @@ export async function createProject({
   isDedicated = false,
   generatedText,
   adopted,
+  protection,
   backendUrl,
   newPassphrase,
 }: CreateProjectOptions): Promise<NewProject> {
@@ -76,7 +88,7 @@ export async function createProject({
       "main.js": readFileSync(templatePath("main.js"), "utf8"),
     }),
     // The JSON Schema requires keys that a stack with `ownConfig` omits, so its stack file does not refer to it.
-    [stackFile]: adopted?.text ?? `${schemaComment}\n${text}`,
+    [stackFile]: adopted?.text ?? `${schemaComment}\n${withSettings(text, protection.settings)}`,
     ...adopted?.files,
   };
   const existing = Object.keys(files).filter((name) => existsSync(join(folder, name)));
@@ -84,7 +96,8 @@ export async function createProject({
     throw new Error(
       `Cannot create stack ${stackName}: ${folder} already contains ${existing.join(", ")}. ${isNewProject ? "Use an empty folder." : "Choose another name with --stack."}`,
     );
-  if (isNewProject && !existsSync(join(folder, ".gitignore"))) files[".gitignore"] = "/node_modules/\n/state/\n";
+  const gitignore = join(folder, ".gitignore");
+  if (!existsSync(gitignore)) files[".gitignore"] = "";
   const manifestPath = join(folder, "package.json");
   const hasManifest = existsSync(manifestPath);
   const manifest =
@@ -114,7 +127,7 @@ export async function createProject({
     // Pass the new `rootSecret` on standard input, to keep it out of the process list.
     const input = `v2.${randomBytes(33).toString("base64")}`;
     await stack.runOrThrow(["config", "set", "--secret", ROOT_SECRET_KEY, "--stack", stackName], { input });
-    for (const [key, value] of Object.entries(adopted?.secrets ?? {}))
+    for (const [key, value] of Object.entries({ ...adopted?.secrets, ...protection.secrets }))
       await stack.runOrThrow(["config", "set", "--secret", "--path", `ha-cluster:${key}`, "--stack", stackName], {
         input: value,
       });
@@ -126,9 +139,25 @@ export async function createProject({
       cause: error,
     });
   }
+  ignorePrivateFiles(gitignore);
   if (manifest) writeFileSync(manifestPath, manifest);
   const createdFiles = [...Object.keys(files), ...(hasManifest || !manifest ? [] : ["package.json"])];
   return { createdFiles, stackFile, stateFolder, passphraseFile, isPassphraseNew, removedSecrets };
+}
+
+/** Adds the missing lines of {@link IGNORED_FILES} to a .gitignore file. */
+function ignorePrivateFiles(path: string): void {
+  const text = readFileSync(path, "utf8");
+  const present = text.split("\n").map((line) => line.trim());
+  const missing = IGNORED_FILES.filter((line) => !present.includes(line));
+  if (missing.length > 0) appendFileSync(path, `${/[^\n]$/.test(text) ? "\n" : ""}${missing.join("\n")}\n`);
+}
+
+function withSettings(text: string, settings: Protection["settings"]): string {
+  const document = parseDocument(text);
+  for (const [path, value] of Object.entries(settings))
+    document.setIn(["config", ...`ha-cluster:${path}`.split(".")], document.createNode(value));
+  return document.toString({ lineWidth: 0 });
 }
 
 function templatePath(name: string): string {

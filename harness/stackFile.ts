@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { isMap, isScalar, isSeq, parseDocument, type Document } from "yaml";
+import { isMap, isScalar, isSeq, parseDocument, type Document, type Pair } from "yaml";
 
 /** Edits a stack file while preserving its comments and layout. */
 export class StackFile {
@@ -34,6 +34,17 @@ export class StackFile {
     const vips = this.document.getIn(toYamlPath("vips"));
     if (isMap(vips)) for (const vip of vips.items) if (isMap(vip.value)) vip.value.delete("ipv6");
     return this;
+  }
+
+  /** Returns a copy that declines backups and alerts, if it has none and a group has an application of its own. */
+  withDataProtectionDecided(): StackFile {
+    const copy = new StackFile(this.document.clone());
+    const groups = this.get("appServers");
+    const hasApplication = ({ value }: Pair): boolean =>
+      isMap(value) && (value.has("release") || value.has("deployKeys"));
+    if (isMap(groups) && groups.items.some(hasApplication))
+      for (const key of ["backup", "monitoring.alerts"]) if (copy.get(key) === undefined) copy.set(key, "none");
+    return copy;
   }
 
   write(path: string): string {

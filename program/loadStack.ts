@@ -8,6 +8,8 @@ import { interruptedRunMessage } from "../core/diff/checkDiff";
 import { assignDbMigrationServers } from "../core/diff/releases";
 import { withSecretVersions } from "../core/diff/rootSecret";
 import { deployedLayout } from "../core/diff/deployedLayout";
+import { checkNewGroupDatabases } from "../core/diff/groupDatabases";
+import { checkApplicationDataProtection } from "../core/config/dataProtection";
 import { getStackFilePath, readOtherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles";
 import { readProjectFile, readStackFile } from "../core/config/readStackFile";
 import { omitInapplicableDefaults } from "../core/config/omitInapplicableDefaults";
@@ -26,7 +28,7 @@ import { checkRenderedFiles } from "../core/render/lint/lint";
 import { type Releases, addReleasePathsToPlan } from "../core/tiers/app/release";
 import { getProjectRoot } from "./getProjectRoot";
 import type { RunOptions } from "./options";
-import { failOnProblems, logWarnings } from "./report";
+import { failOnProblems, failUnlessPreview, logWarnings } from "./report";
 
 /** A valid configuration, its plan, and the deployed state that the plan will be compared with. */
 export interface LoadedStack {
@@ -93,6 +95,8 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const exposures = [...checkSshExposure(config, plan), ...findUnencryptedSecrets(stored, config)];
   failOnProblems([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? exposures : [])]);
   failOnProblems(checkRenderedFiles(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
+  if (!options.isRecoveryRun) failOnProblems(checkNewGroupDatabases(spec, deployed));
+  if (!isRepair(options)) failUnlessPreview(checkApplicationDataProtection(config, spec), options);
   logWarnings([
     ...(usesStackFile ? project.problems : []),
     ...loaded.warnings,
@@ -103,6 +107,11 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   ]);
 
   return { name, spec, secrets, plan, deployed, nodeFiles, releases, replan };
+}
+
+/** Whether the run brings back or replaces failed servers, which an open decision must not delay. */
+function isRepair({ isRecoveryRun, isLockHeld, serversToReplace, replaceTargets, lostServers }: RunOptions): boolean {
+  return isRecoveryRun || isLockHeld || [...serversToReplace, ...replaceTargets, ...lostServers].length > 0;
 }
 
 function readServerScripts(): NodeFiles {

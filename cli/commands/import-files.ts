@@ -4,6 +4,7 @@ import { interruptSignal } from "../../clients/interruption";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { importFiles } from "../../operations/storage/importFiles";
 import { addStackOptions } from "../options";
+import { requireDataProtection } from "../requireDataProtection";
 import { type AppServerSelection, selectAppServers } from "../selectAppServers";
 import { type Subcommand, UsageError } from "../subcommand";
 import { openDeployedStack } from "../openDeployedStack";
@@ -33,7 +34,8 @@ export const subcommand: Subcommand<ImportFilesCommandOptions> = {
         `"${name!}" is not a folder on this machine. Unpack an archive first, or mount a remote folder with sshfs`,
       );
 
-    const { deployed } = await openDeployedStack(options);
+    const { stack, deployed } = await openDeployedStack(options);
+    if (deployed.machines.some(({ role }) => role === "database")) await requireDataProtection(stack, deployed);
     const { servers: group } = selectAppServers(deployed, options);
     const servers = deployed.machines.filter((machine) => group.some((member) => member.name === machine.name));
     await using fleet = openSshToDeployedServers(deployed);

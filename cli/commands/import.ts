@@ -6,6 +6,7 @@ import { openSshToDeployedServers } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { confirm } from "../confirm";
 import { addStackOptions, type StackSelection, yesOption } from "../options";
+import { requireDataProtection } from "../requireDataProtection";
 import { printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { withOperationLock } from "../withOperationLock";
@@ -43,6 +44,7 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
     if (file !== undefined) checkDumpFile(file);
 
     const { stack, deployed } = await openDeployedStack(options);
+    if (file !== undefined) await requireDataProtection(stack, deployed);
     await using fleet = openSshToDeployedServers(deployed, { ownSession: true });
     return await withOperationLock(
       stack,

@@ -4,6 +4,8 @@ import { Option } from "commander";
 import { parseStackName } from "../../core/config/stackFiles";
 import { PACKAGE_ROOT } from "../../clients/project";
 import { findPassphraseVariable } from "../../clients/pulumi/passphrase";
+import { ALERT_FORMS, BACKUP_FORMS, chooseProtection, type ProtectionChoices } from "../chooseProtection";
+import { ask } from "../confirm";
 import { createProject, type NewProject } from "../createProject";
 import { type CloudChoices, DEFAULT_PRIVATE_RANGE, generateStackFile } from "../generateStackFile";
 import { stackOption } from "../options";
@@ -13,7 +15,7 @@ import { generateOwnConfigStack, type OwnConfigStack } from "../../operations/ad
 import { readLoadBalancerFromFolder, readLoadBalancerOverSsh } from "../../operations/adopt/readLoadBalancer";
 import { quoteIfNeeded } from "../../core/base/shell";
 
-interface InitOptions extends CloudChoices {
+interface InitOptions extends CloudChoices, ProtectionChoices {
   stack?: string;
   from?: string;
   backend?: string;
@@ -29,12 +31,14 @@ export const subcommand: Subcommand<InitOptions> = {
   define: (command) =>
     command
       .description(
-        `Create a stack with a commented stack file and a generated root secret. It joins the Pulumi project in the current folder, or a new one. Overwrites nothing; an existing package.json only gains npm scripts.
+        `Create a stack with a commented stack file and a generated root secret. It joins the Pulumi project in the current folder, or a new one. Overwrites nothing; an existing package.json only gains npm scripts, and .gitignore the names of files with secrets. In a terminal, it asks for --backup and --alerts.
 
 Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE. If neither is set, the passphrase is read from ~/.ha-cluster-<stack>, which is generated if it does not exist. The other commands find that file by themselves.`,
       )
       .addOption(stackOption("the name of the new stack (default: the name in the --from file name, or dev)"))
       .option("--new-passphrase", "ignore an exported passphrase, and give the stack its own")
+      .addOption(new Option("--backup <destination>", `where backups go: ${BACKUP_FORMS}`).conflicts("fromHosts"))
+      .addOption(new Option("--alerts <receiver>", `how alerts reach you: ${ALERT_FORMS}`).conflicts("fromHosts"))
       .addOption(
         new Option("--dedicated", "write a stack file for your own machines instead of a cloud").conflicts([
           "from",
@@ -90,7 +94,7 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
   run: runInitSubcommand,
 };
 
-async function runInitSubcommand(options: InitOptions): Promise<number> {
+async function runInitSubcommand({ backup, alerts, ...options }: InitOptions): Promise<number> {
   const { stack, from, backend, newPassphrase, dedicated, fromHosts, sshKey, sshConfig, files, ...choices } = options;
   const stackName = stack ?? parseStackName(basename(from ?? "")) ?? "dev";
   if (!/^\w[\w.-]*$/.test(stackName))
@@ -105,6 +109,9 @@ async function runInitSubcommand(options: InitOptions): Promise<number> {
     );
   const adopted = (fromHosts ?? sshKey ?? sshConfig ?? files) ? await readHosts(stackName, options) : undefined;
   const generated = choices.cloud === undefined ? undefined : await generateStackFile(stackName, choices);
+  // A copied stack file may have made both choices already.
+  const mayAsk = process.stdin.isTTY && !adopted && from === undefined;
+  const protection = await chooseProtection({ backup, alerts }, mayAsk ? ask : () => Promise.resolve(""));
   const project = await createProject({
     folder: process.cwd(),
     stackName,
@@ -112,12 +119,13 @@ async function runInitSubcommand(options: InitOptions): Promise<number> {
     isDedicated: dedicated,
     generatedText: generated?.text,
     adopted,
+    protection,
     backendUrl: backend,
     newPassphrase,
   });
   for (const warning of (generated ?? adopted)?.warnings ?? []) console.error(`Warning: ${warning.trim()}`);
   const hasExampleValues = from === undefined && !generated && !adopted;
-  return printAndReturnExitCode(describeProject(stackName, project, hasExampleValues, dedicated), 0);
+  return printAndReturnExitCode(describeProject(stackName, project, protection.steps, hasExampleValues, dedicated), 0);
 }
 
 async function readHosts(stackName: string, options: InitOptions): Promise<OwnConfigStack> {
@@ -145,6 +153,7 @@ function describePassphrase({ passphraseFile, isPassphraseNew }: NewProject): st
 function describeProject(
   stackName: string,
   project: NewProject,
+  protectionSteps: string[],
   hasExampleValues: boolean,
   isDedicated = false,
 ): string {
@@ -159,6 +168,7 @@ function describeProject(
       `export PULUMI_CONFIG_PASSPHRASE_FILE=${quoteIfNeeded(passphraseFile)}  # for pulumi, in every new shell`,
     hasExampleValues && `\${EDITOR:-vi} ${stackFile}  # enter your ${isDedicated ? "" : "cloud, zones and "}addresses`,
     ...removedSecrets.map((path) => `pulumi config set --secret --path ${quoteIfNeeded(path)} < FILE`),
+    ...protectionSteps,
     isDedicated ? "npx ha-cluster hosts list --cloud-init hosts  # then install these hosts" : "npx ha-cluster plan",
     isDedicated && "npx ha-cluster hosts trust",
     "pulumi up",

@@ -6,6 +6,8 @@ import { isNewCluster, checkSshExposure } from "../../core/diff/checks/access";
 import { type Deployed } from "../../core/state/deployed";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import { renderConfigTextByServer } from "../../core/diff/files";
+import { checkNewGroupDatabases } from "../../core/diff/groupDatabases";
+import { checkApplicationDataProtection } from "../../core/config/dataProtection";
 import { addressesInUse } from "../../core/diff/addressesInUse";
 import { pinSlots } from "../../core/diff/pinSlots";
 import { checkDiff } from "../../core/diff/checkDiff";
@@ -110,6 +112,8 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     ...conflicts.problems,
     ...releaseInfo.problems,
     ...(typeof deployed !== "string" && isNewCluster(deployed) ? exposures : []),
+    ...checkApplicationDataProtection(raw, spec),
+    ...(typeof deployed === "string" ? [] : checkNewGroupDatabases(spec, deployed)),
   ];
   if (planProblems.length > 0) return printProblems(planProblems, file);
   for (const warning of [warnings, releaseInfo.warnings, exposures, otherStacks.warnings, conflicts.warnings].flat())

@@ -35,10 +35,11 @@ config:
     web: { vips: [www], http: 80, servers: app }
 
   # Groups of application servers. A group runs a sample application until you give it a `release`.
+  # It then needs `backup` (docs/backups.md) and `monitoring.alerts` (docs/monitor.md).
   ha-cluster:appServers:
     app: { runtime: python, perDatacenter: 1 }
 
-  # The engine is galera (MariaDB) or postgresql. There are no backups until you set `backup`; see docs/backups.md.
+  # The engine is galera (MariaDB) or postgresql.
   ha-cluster:database: { engine: galera }
 
   # The networks that may connect over SSH. They must include the machine that runs `pulumi up`.

@@ -43,22 +43,14 @@ config:
   ha-cluster:image: debian-13
   ha-cluster:loadBalancers: { flavor: m1.small }
 
-  # Groups of application servers. The runtime is python, php, rails, java, node or static.
+  # Groups of application servers. The runtime is python, php, rails, java, node, static or container.
   # A group runs a sample application until you give it a `release`.
+  # It then needs `backup` (docs/backups.md) and `monitoring.alerts` (docs/monitor.md).
   ha-cluster:appServers:
     app: { runtime: python, perDatacenter: 1, flavor: m1.small }
 
   # The engine is galera (MariaDB) or postgresql.
   ha-cluster:database: { engine: galera, flavor: m1.medium }
-
-  # There are no backups until you fill in this section and set its two secrets. See docs/backups.md.
-  # ha-cluster:backup:
-  #   method: physical
-  #   testEveryDays: 7
-  #   host: backup.example.com
-  #   user: backups
-  #   hostKey: ssh-ed25519 AAAA…
-  #   path: /srv/backups
 
   # The networks that may connect over SSH. They must include the machine that runs `pulumi up`.
   ha-cluster:ssh: { allowedFrom: [192.0.2.0/24] }

@@ -9,6 +9,8 @@ export interface FieldDescription {
   secret?: boolean;
   /** Whether error messages must omit the value, because it may contain a secret by mistake. */
   hidden?: boolean;
+  /** Whether the stack file may say `none` instead; see core/config/dataProtection.ts. */
+  mayBeNone?: boolean;
   /** The minimum and maximum of a numeric value, shown in the configuration reference. */
   range?: number[];
 }

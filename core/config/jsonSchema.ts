@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { NONE } from "./dataProtection";
 import { PULUMI_CONFIG_PREFIX } from "./engineValues";
 import { getStackKeyDocs, findFieldDescription } from "./schema/introspect";
 import { stackFileSchema } from "./schema/stackFile";
@@ -34,6 +35,16 @@ export function buildKeySchemas(secretSchema: object): Record<string, z.core.JSO
       if (!field) return;
       jsonSchema.description = `${describeInPlainText(schema) ?? field.what.replace(/,$/, "")}. Example: ${field.example}`;
       jsonSchema.required &&= jsonSchema.required.filter((key) => !KEYS_OPTIONAL_IF_ROUTED.includes(key));
+      if (field.mayBeNone && jsonSchema.properties) {
+        const { type, properties, required, additionalProperties } = jsonSchema;
+        jsonSchema.anyOf = [{ type, properties, required, additionalProperties }, { const: NONE }];
+        Object.assign(jsonSchema, {
+          type: undefined,
+          properties: undefined,
+          required: undefined,
+          additionalProperties: undefined,
+        });
+      }
       if (field.secret) Object.assign(jsonSchema, { anyOf: undefined }, secretSchema);
     },
   });

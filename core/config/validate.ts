@@ -16,6 +16,7 @@ import { checkMachineSource, hasKeyAtPath } from "./checks/machineSource";
 import { checkStores } from "./checks/stores";
 import { checkVips } from "./checks/vips";
 import { checkVrrp } from "./checks/vrrp";
+import { omitDeclinedKeys } from "./dataProtection";
 import { checkRoutedOnlyKeys, expandRoutedNetwork } from "./expandRoutedNetwork";
 import { checkServiceLimits } from "./limits";
 import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots";
@@ -38,10 +39,11 @@ export type ValidationResult =
  * @param deployed the names and slots of the deployed cluster, which are kept unless the stack file overrides them
  */
 export function validate(
-  raw: Record<string, unknown>,
+  written: Record<string, unknown>,
   stack: string,
   deployed: DeployedLayout = NOTHING_DEPLOYED,
 ): ValidationResult {
+  const raw = omitDeclinedKeys(written);
   if (hasKeyAtPath(raw, ["ownConfig"])) {
     const result = validateOwnConfigStack(raw, stack, deployed);
     return Array.isArray(result)

@@ -1,11 +1,12 @@
 import { sortUnique } from "../base/sortUnique";
 import type { Problem } from "../config/problems";
 import { formatKeyPath } from "../config/schema/messages";
+import type { Spec } from "../config/spec";
 import type { Plan } from "../plan/plan";
 import type { Deployed } from "../state/deployed";
 import { APP_ENV_FILE } from "../state/ServerFiles";
-import { findGroupAccount, listGroupAccountNames } from "../tiers/database/users/groupAccounts";
-import { DATABASE_USERS_FILE, parseDatabaseAccess } from "../tiers/database/users/users";
+import { findGroupAccount, listGroupAccountNames, NO_DATABASE } from "../tiers/database/users/groupAccounts";
+import { APP_DATABASE_NAME, DATABASE_USERS_FILE, parseDatabaseAccess } from "../tiers/database/users/users";
 import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
 
 type DeployedConfigs = Pick<Deployed, "configs">;
@@ -40,6 +41,21 @@ export function checkDatabaseSwitches(plan: Plan, deployed: DeployedConfigs): Pr
       hint: "remove `readsPasswordFile` and run `pulumi up`. Then change `database`, and add `readsPasswordFile` again",
     };
   });
+}
+
+/** With several groups, a new one must not get the others' data just because its `database` was left out. */
+export function checkNewGroupDatabases(
+  { machines, appServers }: Pick<Spec, "machines" | "appServers">,
+  { bootstrappedGroups }: Pick<Deployed, "bootstrappedGroups">,
+): Problem[] {
+  if (machines.source === "existing" || appServers.length < 2) return [];
+  return appServers
+    .filter(({ database, serversNamed }) => database === undefined && !bootstrappedGroups.includes(serversNamed))
+    .map(({ name }) => ({
+      path: formatKeyPath(["appServers", name, "database"]),
+      cause: `is not set, so this new group would use and migrate the database ${APP_DATABASE_NAME}, which other groups may rely on`,
+      hint: `write \`database: ${name.replaceAll("-", "_")}\` for a database of its own, \`database: ${APP_DATABASE_NAME}\` for the built-in one, or \`database: ${NO_DATABASE}\``,
+    }));
 }
 
 /** Summary lines for the groups that switch to another database. */

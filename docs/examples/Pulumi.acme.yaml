@@ -76,13 +76,13 @@ config:
   # `flavor` and `perDatacenter` take one value for all datacenters, or a map with a value for each.
   ha-cluster:loadBalancers: { flavor: m1.small }
   ha-cluster:appServers:
-    app: { runtime: python, port: 8080, perDatacenter: 2, flavor: m1.medium }
-    worker: { runtime: python, port: 5672, perDatacenter: { dc1: 2, dc2: 2, dc3: 1 }, flavor: m1.small }
+    app: { runtime: python, port: 8080, perDatacenter: 2, flavor: m1.medium, database: app }
+    worker: { runtime: python, port: 5672, perDatacenter: { dc1: 2, dc2: 2, dc3: 1 }, flavor: m1.small, database: app }
   ha-cluster:database:
     engine: galera
     port: 3306
     flavor: { dc1: m1.large, dc2: m1.large, dc3: m1.medium }
-  # There are no backups until you add ha-cluster:backup. See docs/backups.md.
+  # Before a group gets a release, add ha-cluster:backup (docs/backups.md) and monitoring.alerts (docs/monitor.md).
   ha-cluster:stores: {} # { redis: {} } adds three Redis servers; see docs/redis.md
   ha-cluster:storage: { size: 50, image: debian-12 } # three servers and two 50 GiB volumes; see docs/storage.md
   ha-cluster:image: debian-13

@@ -17,7 +17,15 @@ config:
       static: { /: public, /assets: instances/default/public/assets }
       secrets: { SECRET_KEY_BASE: { secure: "v1:…" } }
   ha-cluster:services:
-    redmine: { http: 80, https: 443, redirect: true, certificate: www, servers: redmine }
+    redmine:
+      http: 80
+      https: 443
+      redirect: true
+      certificate: www
+      servers: redmine
+      # Only your own network can reach the site. Remove both lines once you have changed the password of admin.
+      maintenance: true
+      maintenanceAllow: [203.0.113.224/28]
   ha-cluster:database:
     engine: galera
     settings: { wsrep_auto_increment_control: false } # consecutive issue numbers

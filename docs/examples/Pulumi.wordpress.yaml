@@ -11,7 +11,15 @@ config:
         cron: { schedule: "*/5 * * * *", command: php wp-cron.php }
   ha-cluster:services:
     wordpress:
-      { http: 80, https: 443, redirect: true, certificate: www, servers: wordpress, healthCheck: /wp-login.php }
+      http: 80
+      https: 443
+      redirect: true
+      certificate: www
+      servers: wordpress
+      healthCheck: /wp-login.php
+      # Only your own network can reach the installer. Remove both lines once the site has its data.
+      maintenance: true
+      maintenanceAllow: [203.0.113.224/28]
   ha-cluster:database: { engine: galera }
   ha-cluster:storage: { size: 50, image: debian-12 } # GiB; storage needs Debian 12
 

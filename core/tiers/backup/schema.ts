@@ -117,7 +117,8 @@ export const backupSchema = z
     }),
   })
   .register(fieldDescriptions, {
-    what: "a map that describes the backup destination",
+    what: "a map that describes the backup destination, or `none`,",
+    mayBeNone: true,
     example: "{ host: backup.example.com, user: acme, path: /srv/backups/acme, … }",
     hidden: true,
   })

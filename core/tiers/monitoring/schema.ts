@@ -108,7 +108,8 @@ const alertsSchema = z
     }),
   })
   .register(fieldDescriptions, {
-    what: "a map of alert receivers",
+    what: "a map of alert receivers, or `none`,",
+    mayBeNone: true,
     example: "{ webhook: { secure: … } }",
     hidden: true,
   });

@@ -19,7 +19,7 @@ before(async () => {
   const file = stackFile().set("database", { engine: "postgresql" });
   for (const runtime of ["rails", "java"] as const)
     file
-      .set(`appServers.${runtime}`, { runtime })
+      .set(`appServers.${runtime}`, { runtime, database: "app" })
       .set(`services.${runtime}`, { vips: ["www"], http: PORTS[runtime], servers: runtime });
   stack = await openBareStack(file, { method: "physical", logDays: 1 });
 });

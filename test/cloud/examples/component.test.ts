@@ -64,7 +64,8 @@ test("a TypeScript program with HaCluster takes over a deployed stack, and the c
     .set("appServers.app.deployKeys", { ci: readFileSync(`${deployKey}.pub`, "utf8").trim() })
     .delete("certificates")
     .set("monitoring.from", ["192.0.2.0/24"])
-    .set("services.web", { http: 80, servers: "app" });
+    .set("services.web", { http: 80, servers: "app" })
+    .withDataProtectionDecided();
   await haCluster(["init", "--from", file.write(join(folder.path, `Pulumi.${NAME}.yaml`))], withLogin);
   await stack.up([], { env: withLogin });
   const deployed = await readResources();

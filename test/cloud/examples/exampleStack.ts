@@ -20,7 +20,7 @@ export const exampleCluster = new LabCluster({ ...cluster.facts, vips: [VIPS.www
 
 /**
  * Merges the named stack files of docs/examples into one stack file for the lab cloud. The cluster has two datacenters
- * and a witness. Its VIP and its certificate are both named `www`.
+ * and a witness. Its VIP and its certificate are both named `www`, and its sites are open to visitors.
  */
 export function exampleStackFile(...names: string[]): StackFile {
   const file = stackFile()
@@ -36,6 +36,10 @@ export function exampleStackFile(...names: string[]): StackFile {
     }
   }
   for (const [key, value] of Object.entries(merged)) file.set(key, value);
+  for (const name of Object.keys(merged["ha-cluster:services"]!))
+    file.delete(`services.${name}.maintenance`).delete(`services.${name}.maintenanceAllow`);
+  if (names.length > 1)
+    for (const name of Object.keys(merged["ha-cluster:appServers"]!)) file.set(`appServers.${name}.database`, "app");
   return file;
 }
 

@@ -94,7 +94,9 @@ export async function openTestStack(file: StackFile, folder: string, checkout = 
   return Stack.open({
     name: STACK_NAME,
     checkout,
-    configFile: file.write(join(folder, `Pulumi.${STACK_NAME}.yaml`)),
+    configFile: (checkout === ROOT ? file.withDataProtectionDecided() : file).write(
+      join(folder, `Pulumi.${STACK_NAME}.yaml`),
+    ),
     state,
     passphrase: LAB_PASSPHRASE,
     environment: await lab.environment(),

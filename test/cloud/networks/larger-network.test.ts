@@ -17,7 +17,8 @@ const PORT = 8082;
 const NEW_SERVER = { name: "test-more-dc1-1", address: "198.51.100.25" };
 
 const fileWithLargerNetwork = (): StackFile => stackFile().set("internal", { cidr: LARGER, vip: INTERNAL_VIP });
-const withExtraGroup = (file: StackFile): StackFile => file.set("appServers.more", { perDatacenter: 1, slots: [5] });
+const withExtraGroup = (file: StackFile): StackFile =>
+  file.set("appServers.more", { perDatacenter: 1, slots: [5], database: "app" });
 
 describe("a larger internal network", () => {
   const folder = temporaryFolder();

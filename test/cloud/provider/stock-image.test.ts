@@ -49,6 +49,8 @@ describe("two load balancers that boot a stock Debian 13 from volumes", () => {
       "external.ipv6": { subnetPool: "public-ipv6" },
       loadBalancers: { image: IMAGE, flavor: "qemu.diskless" },
       "appServers.app.release": release,
+      backup: "none",
+      monitoring: { alerts: "none" },
       // An emulated CPU can stall for longer than three of the default intervals.
       vrrp: { advertInterval: 2, version: 3 },
       mayDestroy: NAME,

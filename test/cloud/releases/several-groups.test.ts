@@ -33,7 +33,7 @@ const file = stackFile()
 function setGroup(group: string, files: Record<string, string>, keys = {}): void {
   const release = join(folder.path, group);
   writeRelease(release, files);
-  file.set(`appServers.${group}`, { runtime: "python", release, ...keys });
+  file.set(`appServers.${group}`, { runtime: "python", release, database: "app", ...keys });
 }
 
 async function up(): Promise<string> {

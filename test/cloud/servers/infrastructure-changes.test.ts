@@ -66,7 +66,7 @@ describe("infrastructure changes under load", () => {
   test("`up` and `verify` report new servers in ERROR, and reverting the stack file removes them", async (t) => {
     const before = await snapshotServers();
     const groups = {
-      api: { perDatacenter: 1, flavor: OVERSIZED_FLAVOR },
+      api: { perDatacenter: 1, flavor: OVERSIZED_FLAVOR, database: "app" },
       app: { runtime: "python", perDatacenter: 1 },
     };
     await changeUnderLoad(t, { name: "servers that Nova puts in ERROR, and the old file again" }, async () => {

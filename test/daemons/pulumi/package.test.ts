@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { type ParsedKey, utils } from "ssh2";
 import { parse } from "yaml";
 import type { ClusterConfig, ClusterOutputs, createCluster } from "../../../api";
 import runCheckoutProgram from "../../../index";
@@ -11,6 +12,7 @@ import { PACKAGE_ROOT } from "../../../clients/project";
 import { Stack } from "../../../clients/pulumi/stack";
 import { EncryptedSecret } from "../../../core/base/encrypted";
 import { readStackFile } from "../../../core/config/readStackFile";
+import { keyPairFromSeed } from "../../../core/secrets/openssh";
 import { cloud, TRIXIE } from "../../support/mockCloud";
 import { temporaryFolder } from "../../support/folder";
 import { runProgram } from "../../support/program";
@@ -116,6 +118,37 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
     const dropped = await init("without-secrets");
     assert.match(dropped.stdout, /pulumi config set --secret --path ha-cluster:certificates\.www\.privateKey < FILE/);
+  });
+
+  test("init sets up backups without writing a secret to a file, and git ignores the files that hold one", async () => {
+    const cwd = join(folder.path, "protected");
+    const hostKey = keyPairFromSeed("ed25519", Buffer.alloc(32, 7), Buffer.alloc(4), "").publicKey.trim();
+    for (const path of [cwd, join(folder.path, ".ssh")]) mkdirSync(path);
+    writeFileSync(join(folder.path, ".ssh", "known_hosts"), `[backup.example.com]:2222 ${hostKey}\n`);
+    writeFileSync(join(cwd, ".gitignore"), "/state/\r\n*.swp");
+    const choices = ["--backup", "sftp://acme@backup.example.com:2222/srv/backups", "--alerts", "none"];
+    const { code, stdout, stderr } = await runInstalled(project, ["init", ...choices], env, cwd);
+    assert.equal(code, 0, stderr);
+
+    const get = (key: string) => execOrThrow("pulumi", ["config", "get", "--path", key], { cwd, env });
+    assert.equal((await get("backup.hostKey")).trim(), hostKey);
+    const publicKey = (utils.parseKey(await get("backup.privateKey")) as ParsedKey).getPublicSSH().toString("base64");
+    assert.ok(stdout.includes(`restrict,command="internal-sftp" ssh-ed25519 ${publicKey}`), stdout);
+    assert.ok(
+      !(stdout + readFileSync(join(cwd, "Pulumi.dev.yaml"), "utf8")).includes((await get("backup.password")).trim()),
+    );
+
+    mkdirSync(join(cwd, "site"));
+    writeFileSync(join(cwd, "site", "wsgi.py"), "");
+    await execOrThrow("pulumi", ["config", "set", "--path", "appServers.app.release", "./site"], { cwd, env });
+    const plan = await runInstalled(project, ["plan"], env, cwd);
+    assert.deepEqual([plan.code, plan.stderr], [0, ""]);
+
+    for (const name of ["clouds.yaml", "acme-openrc.sh", "PASSWORD", "key", "www.key", "acme-state.json", "a.swp"])
+      writeFileSync(join(cwd, name), "");
+    await execOrThrow("git", ["init", "--quiet"], { cwd });
+    const added = await execOrThrow("git", ["ls-files", "--others", "--exclude-standard"], { cwd });
+    assert.equal(added, ".gitignore\nPulumi.dev.yaml\nPulumi.yaml\nmain.js\npackage.json\nsite/wsgi.py\n");
   });
 
   test("commands act on the selected stack of the project in the current folder", async () => {

@@ -3,6 +3,7 @@ import { beforeEach, describe, test } from "node:test";
 import { stringify } from "yaml";
 import program from "../../../index";
 import { createPlan } from "../../../core/plan/plan";
+import { keyPairFromSeed } from "../../../core/secrets/openssh";
 import { loadStack } from "../../../program/loadStack";
 import { readRunOptions } from "../../../program/options";
 import { BOOKWORM, cloud, setMockImages, TRIXIE } from "../../support/mockCloud";
@@ -46,6 +47,11 @@ const external = dualStack()["external"] as { ipv4: object };
 const NEW_ADDRESSES = {
   external: { ...external, ipv4: { ...external.ipv4, loadBalancers: ["203.0.113.51-203.0.113.53"] } },
 };
+
+const RELEASE = { appServers: { app: { runtime: "python", release: ".", exclude: ["*", "!wsgi.py"] } } };
+const WITH_RELEASE = { files: { "wsgi.py": "application = None\n" } };
+const DEPLOY_KEY = keyPairFromSeed("ed25519", Buffer.alloc(32, 1), Buffer.alloc(4), "ci").publicKey;
+const WITH_STAGING = { appServers: { app: { runtime: "python" }, staging: { runtime: "python" } } };
 
 beforeEach(() => {
   setMockImages(BOOKWORM, TRIXIE);
@@ -92,6 +98,18 @@ describe("each check stops `up` before a resource is declared", () => {
       /ha-cluster:appServers\.app\.release/,
     ],
     "SSH open to everyone": [() => ({ config: config({ ssh: {} }) }), /ha-cluster:ssh\.allowedFrom/],
+    "a release without a decision on backups": [
+      () => ({ ...WITH_RELEASE, config: config({ ...RELEASE, monitoring: { alerts: "none" } }) }),
+      /1 problem.*\n.*ha-cluster:backup\n/,
+    ],
+    "a deploy key without a decision on alerts": [
+      () => ({ config: config({ appServers: { app: { deployKeys: { ci: DEPLOY_KEY } } }, backup: "none" }) }),
+      /1 problem.*\n.*ha-cluster:monitoring\.alerts\n/,
+    ],
+    "a second group that names no database": [
+      () => ({ config: config(WITH_STAGING), state: deployed() }),
+      /1 problem.*\n.*ha-cluster:appServers\.staging\.database\n/,
+    ],
     "unsafe change": [
       () => ({ config: config({ database: { engine: "postgresql" } }), state: deployed() }),
       /ha-cluster:database\.engine/,
@@ -228,6 +246,29 @@ test("a preview warns about a VIP range that overlaps an allocation pool", async
   cloud.pools = { "203.0.113.0/24": [{ start: "203.0.113.90", end: "203.0.113.99" }] };
   const { warnings } = await runProgram(program, { config: config(), isPreview: true });
   assert.match(warnings.join("\n"), /ha-cluster:external\.vipRanges/);
+});
+
+describe("a cluster with real data", () => {
+  const load = async (changes: RawStack, env = {}, state = deployed()) =>
+    (await runProgram(() => loadStack(readRunOptions(env)), { ...WITH_RELEASE, config: config(changes), state })).error;
+
+  test("may decline backups and alerts", async () => {
+    assert.equal(await load({ ...RELEASE, backup: "none", monitoring: { alerts: "none" } }), undefined);
+  });
+
+  for (const name of [
+    "HA_CLUSTER_RECOVERS",
+    "HA_CLUSTER_LOCK_HELD",
+    "HA_CLUSTER_MAY_REPLACE",
+    "HA_CLUSTER_LOST_SERVERS",
+  ])
+    test(`is repaired without that decision, with ${name}`, async () => {
+      assert.equal(await load(RELEASE, { [name]: "1" }), undefined);
+    });
+
+  test("keeps the shared database for groups that are already deployed", async () => {
+    assert.equal(await load(WITH_STAGING, {}, stateOf(createPlan(specOf(config(WITH_STAGING))))), undefined);
+  });
 });
 
 test("loadStack takes a configuration as an argument", async () => {
