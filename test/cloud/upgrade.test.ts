@@ -3,5 +3,5 @@ import { deleteBackupHost } from "./harness/backupHost";
 import { testUpgradeFrom } from "./upgrades/testUpgradeFrom";
 
 // The tests that follow continue on this cluster. Their first `pulumi up` adds IPv6 and turns backups off.
-testUpgradeFrom("a8e81376", { families: ["ipv4"] });
+testUpgradeFrom("4de125c0", { families: ["ipv4"] });
 after(() => deleteBackupHost());

@@ -31,7 +31,7 @@ export async function prepareBackups(stack: Stack): Promise<object> {
 }
 
 /** Takes a backup with the command of the stack's own checkout, and returns the backup's ID. */
-async function backUpWithRelease({ options, env }: Stack): Promise<string> {
+export async function backUpWithRelease({ options, env }: Stack): Promise<string> {
   const args = ["run", "backup", "--", "now", "--stack", STACK_NAME, "--config-file", options.configFile!];
   // With another cache folder, the release accepts the Pulumi on PATH instead of looking for its own build.
   const releaseEnv = { ...env, HA_CLUSTER_CACHE: options.checkout! };
