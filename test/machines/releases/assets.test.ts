@@ -18,9 +18,13 @@ let site: Site;
 let output: string;
 let servers: [AppUnderTest, AppUnderTest];
 
-/** Deploys a release whose build creates its hashed asset. */
+/** Deploys a release whose build creates its hashed asset, and gives all assets a fixed time. */
 async function deploy(app: AppUnderTest, version: string, extraFiles = {}): Promise<string> {
-  const build = `echo ${version} >assets/app-${version}.js; [ ${version} = old ] || ln -s /etc/hostname assets/link.css`;
+  const build = [
+    `echo ${version} >assets/app-${version}.js`,
+    `[ ${version} = old ] || ln -s /etc/hostname assets/link.css`,
+    "touch -h -d 1985-10-26 assets/*",
+  ].join("; ");
   const files = { "index.php": "page", "assets/site.css": version, ...extraFiles };
   return assertDone(await app.deploy({ ...KEYS, build }, files)).stdout;
 }
@@ -64,4 +68,26 @@ test("the copies outlast a rollback, and are deleted when they expire", async ()
   assert.deepEqual(await readAssets(app), ["old", "new", "old"]);
   await app.machine.output("sed -i 's/^[0-9]*/1/' /srv/app/current/.ha-cluster-assets; systemctl start app-assets");
   assert.deepEqual(await readAssets(app), ["old", "page", "old"]);
+});
+
+test("a file of the same size and time is sent again after a release and a rollback, and servers agree on it", async () => {
+  const readConditions = async (app: AppUnderTest): Promise<string[]> => {
+    const headers = await app.request("/assets/site.css", "-I");
+    const read = (name: string): string => new RegExp(`^${name}: ([^\r]+)`, "im").exec(headers)![1]!;
+    return [`If-None-Match: ${read("etag")}`, `If-Modified-Since: ${read("last-modified")}`];
+  };
+  const revalidate = (app: AppUnderTest, conditions: string[]): Promise<string[]> =>
+    Promise.all(conditions.map((each) => app.request("/assets/site.css", `-w %{http_code} -H '${each}'`)));
+  const [first, second] = servers;
+
+  const old = await readConditions(first);
+  for (const app of servers) await deploy(app, "two");
+  assert.deepEqual(await revalidate(first, old), ["two200", "two200"]);
+  const current = await readConditions(first);
+  assert.deepEqual(await revalidate(second, current), ["304", "304"]);
+
+  const previous = "$(/opt/ha-cluster/switch-release.sh --list | sed -n 's|^previous releases/||p')";
+  for (const app of servers) await app.machine.output(`/opt/ha-cluster/switch-release.sh ${previous}`);
+  assert.deepEqual(await revalidate(first, current), ["old200", "old200"]);
+  assert.deepEqual(await revalidate(second, await readConditions(first)), ["304", "304"]);
 });

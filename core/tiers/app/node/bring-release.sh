@@ -20,7 +20,7 @@ UPLOAD_STAGING_DIR=$APP_ROOT/.ha-cluster-brought
 # unpack_archive KIND FILE: puts the release's files into the staging directory.
 unpack_archive() {
     case $1 in
-    tar) tar -xf "$2" --no-same-owner --no-same-permissions -C "$UPLOAD_STAGING_DIR" ;;
+    tar) tar -xf "$2" --touch --no-same-owner --no-same-permissions -C "$UPLOAD_STAGING_DIR" ;;
     zip) python3 "$HERE/unzip-release.py" "$2" "$UPLOAD_STAGING_DIR" ;;
     jar) cp "$2" "$UPLOAD_STAGING_DIR/app.jar" ;;
     esac

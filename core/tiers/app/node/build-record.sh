@@ -4,6 +4,8 @@ set -eu
 
 BUILD_STATUS_FILE=.ha-cluster-built # in a release: the Debian version that it was built for, or "unfinished"
 BUILD_RECORD_FILE=.ha-cluster-build # in a release: "ID PLATFORM VARIABLES", which peers exchange; IDs sort by age
+# shellcheck disable=SC2034 # for file-times.sh and give-release.sh
+FILE_TIME_RECORD=.ha-cluster-time # in a release: the time of its files, in seconds since 1970
 LIBRARY_FOLDER=node_modules # often hundreds of MiB that rarely change, so peers copy it only when it differs
 LIBRARY_DIGEST_FILE=.ha-cluster-libraries # in a release: the checksum of that folder after the build, or empty
 

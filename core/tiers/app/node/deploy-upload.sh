@@ -37,7 +37,7 @@ install_upload() {
     if [ ! -d "$APP_ROOT/releases/$name" ]; then
         RETRY_COMMAND='ha-cluster deploy' "$HERE/release-room.sh" "$name" 0 "$(run_as_deploy_user du -sk $UPLOAD_DIR | cut -f 1)" $UPLOAD_DIR
         mkdir "$staging"
-        pack_upload | tar -x --warning=no-timestamp -C "$staging"
+        pack_upload | tar -x --touch -C "$staging"
         [ ! -e $UPLOAD_ROOT/failed ] || fail "cannot read the uploaded files. Run ha-cluster deploy again."
         special_file=$(find "$staging" ! -type f ! -type d ! -type l -printf %P -quit)
         [ -z "$special_file" ] || fail "$special_file is not a regular file, folder or symlink. Remove it from the release."

@@ -95,6 +95,7 @@ release_switch_to_configured() {
 # release_begin_switch PATH: links the release, after recording the one to roll back to. An interrupted switch has
 # already recorded it.
 release_begin_switch() {
+    stamp_release_files "$1"
     [ -s "$ROLLBACK_RELEASE_FILE" ] || readlink "$CURRENT_LINK" >"$ROLLBACK_RELEASE_FILE"
     sync "$ROLLBACK_RELEASE_FILE"
     link_release "$1"

@@ -7,6 +7,7 @@
 #   POST /files/PATH?KEY the release PATH, as a tar stream. Older scripts refuse a POST, but answer any GET like GET /
 #                        With ?DIGEST before ?KEY, the library folder is omitted if it has that checksum
 #   POST /build/PATH?KEY the build record of that release; see build-record.sh
+#   POST /time           the time of the running release's files, in plain text; see file-times.sh
 #   GET /                the running release, unencrypted and compressed with gzip, for peers with older scripts
 #
 # KEY is an age(1) public key that the peer has generated for this request.
@@ -86,6 +87,12 @@ esac
 root=$(readlink -e $APP_ROOT)
 running=${release#"$root"/}
 target=${request% *}
+if [ "$target" = 'POST /time' ]; then
+    send_headers '200 OK' text/plain "Release: $running"
+    read_release_record "$release" "$FILE_TIME_RECORD"
+    echo '==> end'
+    exit 0
+fi
 # Only a native key is accepted, because other recipients make age run a plugin.
 key=$(printf '%s\n' "$target" | sed -n 's/.*?\(age1[02-9a-z]\{58\}\)$/\1/p')
 target=${target%%\?*}

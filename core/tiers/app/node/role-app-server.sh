@@ -29,6 +29,7 @@ set -eu
 . "$HERE/app-health.sh"
 . "$HERE/page-check.sh"
 . "$HERE/assets.sh"
+. "$HERE/file-times.sh"
 . "$HERE/found-app-server.sh"
 for runtime_script in "$HERE"/runtime-*.sh; do
     # shellcheck source=/dev/null

@@ -151,7 +151,7 @@ unpack_release_download() {
 
 # Points /srv/app/current to this server's first release, unless an operator has created that link in the meantime.
 link_initial_release() {
-    local path record
+    local path record is_copy=''
     if release_is_linked; then return 0; fi
     # Keep the /srv/app/current link during a rollback, because there is no earlier release to return to.
     if [ -n "$ROLLING_BACK" ] && file_exists $CURRENT_LINK; then return 0; fi
@@ -163,6 +163,7 @@ link_initial_release() {
     if [ -d $DOWNLOAD_STAGING_DIR ]; then
         (umask 022 && mkdir -p "$APP_ROOT/${path%/*}")
         mv -T $DOWNLOAD_STAGING_DIR "$APP_ROOT/$path"
+        is_copy=yes
     fi
     if [ "$path" = "$(cat "$RELEASE_FILE" 2>/dev/null)" ]; then
         prepare_configured_release "$path"
@@ -171,6 +172,7 @@ link_initial_release() {
         [ -z "$record" ] || is_build_for_this_platform "$record" || build_release "$path"
         prepare_release_folders "$APP_ROOT/$path"
     fi
+    [ -n "$is_copy" ] || stamp_release_files "$path"
     ln -s "$path" $CURRENT_LINK
     release_record_applied
     log "release: linked $CURRENT_LINK to $path"
