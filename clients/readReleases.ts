@@ -1,19 +1,20 @@
 import { createHash } from "node:crypto";
-import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { createReadStream, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { create } from "tar";
-import { openPromise as openZip } from "yauzl";
 import { formatKeyPath, quote } from "../core/config/schema/messages";
 import type { Problem } from "../core/config/problems";
 import type { AppServers, Secrets, Spec } from "../core/config/spec";
 import { createPrivateFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
 import { hashStream, readArchiveHashAndSize } from "./hashStream";
+import { checkGzipFile } from "./checkGzipFile";
 import { findProjectFiles } from "./findProjectFiles";
 import { findIgnoredEnvFiles, listReleasePaths } from "./listReleasePaths";
 import { readImageRelease } from "./images/readImageRelease";
 import { readTarEntries } from "./readTarEntries";
+import { readZipEntries } from "./readZipEntries";
 import type { ReleaseContents, ReleaseEntry } from "./releaseContents";
 import { findOwnDatabase } from "../core/tiers/database/users/groupAccounts";
 import { IMAGE_FORMATS_DESCRIPTION, parseImageReference } from "../core/tiers/app/container/imageReference";
@@ -123,7 +124,7 @@ export async function readReleases(
       result.problems.push({
         path,
         cause: `${quote(from)} ${found}`,
-        hint: `give ${formats}`,
+        hint: `${stats?.isFile() ? "create or copy it again, or " : ""}give ${formats}`,
       });
     } else {
       result.problems.push(...checkDependencyFile(settings, found.entries));
@@ -250,6 +251,7 @@ async function readReleaseEntry(folder: string, path: string): Promise<ReleaseEn
 }
 
 async function readTarRelease(file: string): Promise<ReleaseContents> {
+  await checkGzipFile(file);
   const parts: ReleaseEntry[] = [];
   for await (const entry of readTarEntries(file)) {
     const { type, mode = 0, size, linkpath = "" } = entry;
@@ -266,15 +268,10 @@ async function readTarRelease(file: string): Promise<ReleaseContents> {
 async function readZipRelease(file: string): Promise<ReleaseContents> {
   const parts: ReleaseEntry[] = [];
   try {
-    // Reject the backslashes that some Windows tools write, because the servers would treat them as part of the name.
-    const zip = await openZip(file, { strictFileNames: true });
-    for await (const entry of zip.eachEntry()) {
-      if (entry.fileName.endsWith("/")) continue;
-      const mode = entry.externalFileAttributes >>> 16;
-      const content = await zip.openReadStreamPromise(entry);
-      const isLink = (mode & constants.S_IFMT) === constants.S_IFLNK;
-      const fingerprint = isLink ? `-> ${await text(content)}` : formatFileFingerprint(await hashStream(content), mode);
-      parts.push({ path: entry.fileName.replace(/^\.\//, ""), fingerprint, bytes: entry.uncompressedSize });
+    for await (const { path, type, mode, header, body } of readZipEntries(file)) {
+      if (type === "folder") continue;
+      const fingerprint = type === "link" ? `-> ${await text(body)}` : formatFileFingerprint(await hashStream(body), mode);
+      parts.push({ path: path.replace(/^\.\//, ""), fingerprint, bytes: header.uncompressedSize });
     }
   } catch (error) {
     throw new Error(`cannot be read as a zip: ${(error as Error).message}`, { cause: error });

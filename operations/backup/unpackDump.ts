@@ -1,8 +1,8 @@
 import { createReadStream, statSync } from "node:fs";
 import { pipeline, Readable } from "node:stream";
-import { crc32, createGunzip } from "node:zlib";
+import { createGunzip } from "node:zlib";
 import { entries as readTar } from "tar";
-import { type Entry, openPromise as openZip } from "yauzl";
+import { readZipEntries, type ZipEntry } from "../../clients/readZipEntries";
 import { type ByteStream, convertStream, DumpFileError, peekStreamHeader, type StreamConverter } from "./byteStream";
 
 const DECOMPRESSORS: (StreamConverter & { magic: RegExp })[] = [
@@ -94,21 +94,18 @@ async function* selectOnlyDump(
 }
 
 async function* readZipMembers(file: string, { onProgress }: UnpackOptions): AsyncIterable<ArchiveMember> {
-  const zip = await openZip(file);
-  async function* read(entry: Entry): ByteStream {
-    if (entry.isEncrypted() || ![0, 8].includes(entry.compressionMethod))
+  async function* read({ header, body }: ZipEntry): ByteStream {
+    if (header.isEncrypted() || ![0, 8].includes(header.compressionMethod))
       throw new DumpFileError(`Cannot read ${file}: it is encrypted, or not compressed with Deflate. Unpack it first.`);
-    let [checksum, bytes] = [0, 0];
-    for await (const chunk of (await zip.openReadStreamPromise(entry)) as ByteStream) {
-      checksum = crc32(chunk, checksum);
+    let bytes = 0;
+    for await (const chunk of body) {
       bytes += chunk.length;
-      onProgress(entry.relativeOffsetOfLocalHeader + (entry.compressedSize * bytes) / entry.uncompressedSize);
+      onProgress(header.relativeOffsetOfLocalHeader + (header.compressedSize * bytes) / header.uncompressedSize);
       yield chunk;
     }
-    // yauzl leaves this check to its caller.
-    if (checksum !== entry.crc32) throw new Error(`wrong checksum of ${entry.fileName}`);
   }
-  for await (const entry of zip.eachEntry()) yield { name: entry.fileName, chunks: read(entry) };
+  for await (const entry of readZipEntries(file, { strictFileNames: false }))
+    yield { name: entry.path, chunks: read(entry) };
 }
 
 async function* readTarMembers(archive: ByteStream): AsyncIterable<ArchiveMember> {

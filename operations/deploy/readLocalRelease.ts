@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { findProjectFiles } from "../../clients/findProjectFiles";
 import { describeCheckout } from "../../clients/git";
@@ -6,7 +6,7 @@ import { findIgnoredEnvFiles, listReleasePaths } from "../../clients/listRelease
 import { createPrivateFolder } from "../../clients/privateFolder";
 import type { DeploySettings } from "../../core/tiers/app/deployKeys";
 import { normalizeReleasePath } from "../../core/tiers/app/options";
-import { isJarRelease, RELEASE_JAR_NAME } from "../../core/tiers/app/release";
+import { RELEASE_JAR_NAME } from "../../core/tiers/app/release";
 import { unpackArchive } from "./unpackArchive";
 
 /** A release on the deployer's machine. */
@@ -57,8 +57,7 @@ export async function readLocalRelease(
 async function copyArchiveToFolder(file: string, { jar = RELEASE_JAR_NAME }: DeploySettings): Promise<string> {
   const folder = join(createPrivateFolder("release"), "files");
   mkdirSync(folder);
-  if (!isJarRelease(file)) await unpackArchive(file, folder);
-  else if (join(folder, jar).startsWith(`${folder}/`)) cpSync(file, join(folder, jar), { dereference: true });
+  await unpackArchive(file, folder, jar);
   return folder;
 }
 

@@ -1,31 +1,54 @@
-import { constants, createWriteStream, mkdirSync, symlinkSync } from "node:fs";
+import { constants, cpSync, createWriteStream, mkdirSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
-import { openPromise as openZip } from "yauzl";
+import { checkGzipFile } from "../../clients/checkGzipFile";
 import { execOrThrow } from "../../clients/exec";
+import { hashStream } from "../../clients/hashStream";
+import { readZipEntries } from "../../clients/readZipEntries";
+import { isJarRelease } from "../../core/tiers/app/release";
 
-/** Unpacks a tar, zip or WAR file into an empty folder, so that rsync can compare its files. */
-export async function unpackArchive(file: string, folder: string): Promise<void> {
-  if (/\.(tar|tar\.gz|tgz)$/i.test(file)) await execOrThrow("tar", ["-xf", file, "-C", folder]);
-  else if (/\.(zip|war)$/i.test(file)) await unpackZip(file, folder);
-  else throw new Error("expected a folder, or a .tar, .tar.gz, .tgz, .zip, .war or .jar file");
+/**
+ * Unpacks a tar, zip or WAR file into an empty folder, so that rsync can compare its files.
+ *
+ * @param jar the path that a jar gets in the folder
+ */
+export async function unpackArchive(file: string, folder: string, jar: string): Promise<void> {
+  const unpack = selectUnpacker(file);
+  try {
+    await unpack(file, folder, jar);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).syscall) throw cause;
+    throw new Error(`it is damaged or invalid. Create or copy it again: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function selectUnpacker(file: string): typeof unpackArchive {
+  if (/\.(tar|tar\.gz|tgz)$/i.test(file)) return unpackTar;
+  if (/\.(zip|war)$/i.test(file)) return unpackZip;
+  if (isJarRelease(file)) return copyJar;
+  throw new Error("expected a folder, or a .tar, .tar.gz, .tgz, .zip, .war or .jar file");
+}
+
+async function unpackTar(file: string, folder: string): Promise<void> {
+  await checkGzipFile(file);
+  await execOrThrow("tar", ["-xf", file, "-C", folder]);
 }
 
 async function unpackZip(file: string, folder: string): Promise<void> {
-  // yauzl rejects absolute names and `..`.
-  const zip = await openZip(file, { strictFileNames: true });
   const links: [target: string, path: string][] = [];
-  for await (const entry of zip.eachEntry()) {
-    const path = join(folder, entry.fileName);
-    const isFolder = path.endsWith("/");
-    mkdirSync(isFolder ? path : dirname(path), { recursive: true });
-    if (isFolder) continue;
-    const mode = entry.externalFileAttributes >>> 16;
-    const content = await zip.openReadStreamPromise(entry);
-    if ((mode & constants.S_IFMT) === constants.S_IFLNK) links.push([await text(content), path]);
-    else await pipeline(content, createWriteStream(path, { mode: 0o644 | (mode & constants.S_IXUSR) }));
+  for await (const { path: name, type, mode, body } of readZipEntries(file)) {
+    const path = join(folder, name);
+    mkdirSync(type === "folder" ? path : dirname(path), { recursive: true });
+    if (type === "link") links.push([await text(body), path]);
+    if (type === "file") await pipeline(body, createWriteStream(path, { mode: 0o644 | (mode & constants.S_IXUSR) }));
   }
   // Symlinks come last, so that nothing is written through one.
   for (const [target, path] of links) symlinkSync(target, path);
+}
+
+async function copyJar(file: string, folder: string, jar: string): Promise<void> {
+  // Reading an entry verifies its checksum, which Java does not.
+  for await (const { body } of readZipEntries(file)) await hashStream(body);
+  if (join(folder, jar).startsWith(`${folder}/`)) cpSync(file, join(folder, jar), { dereference: true });
 }

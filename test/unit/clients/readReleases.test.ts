@@ -18,6 +18,7 @@ import { after, before, test } from "node:test";
 import { createPlan } from "../../../core/plan/plan";
 import { type ReleaseReadResult, readReleases, type DeployedReleases } from "../../../clients/readReleases";
 import { describeReleaseChanges, listReleaseNameInputs, toRecordedReleases } from "../../../core/tiers/app/release";
+import { writeDamagedArchives } from "../../support/damagedArchives";
 import { dualStack, specOf } from "../../support/specs";
 
 const NOTHING_DEPLOYED: DeployedReleases = { servers: [], releases: {}, uploadedReleases: {} };
@@ -172,6 +173,14 @@ test("an invalid release is reported with its stack file key and a hint", async 
     assert.equal(problems[0]!.path, "appServers.app.release");
     assert.match(problems[0]!.cause, cause);
     assert.match(problems[0]!.hint, /give the path of a folder/);
+  }
+});
+
+test("an archive with a changed byte or without its checksum is refused", async () => {
+  for (const file of writeDamagedArchives(join(folder, "damaged"))) {
+    const { problems } = await read(file, NOTHING_DEPLOYED, { runtime: "java" });
+    assert.match(problems[0]?.cause ?? file, /wrong checksum of index\.php|incorrect data check|unexpected end/);
+    assert.match(problems[0]!.hint, /^create or copy it again/);
   }
 });
 

@@ -9,6 +9,7 @@ import { renderDeployJumpFiles, renderDeployKeyFiles } from "../../../../core/ti
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { createDeployTarget, readDeployTarget } from "../../../../operations/deploy/deployTarget";
 import { readLocalRelease } from "../../../../operations/deploy/readLocalRelease";
+import { writeDamagedArchives } from "../../../support/damagedArchives";
 import { temporaryFolder } from "../../../support/folder";
 import { writeRelease } from "../../../support/sampleReleases";
 import { dualStack, specOf } from "../../../support/specs";
@@ -54,13 +55,19 @@ test("a target file has only addresses and host keys, and cannot add ssh options
 
 test("archives are unpacked, and a jar gets the name that the group starts", async () => {
   const cwd = join(folder.path, "build");
-  writeRelease(cwd, { "WEB-INF/web.xml": "text", "shop-1.jar": "text" });
-  await execOrThrow("sh", ["-c", "tar -czf a.tgz WEB-INF && python3 -m zipfile -c a.war WEB-INF"], { cwd });
+  writeRelease(cwd, { "WEB-INF/web.xml": "text" });
+  const pack = "tar -czf a.tgz WEB-INF && python3 -m zipfile -c a.war WEB-INF && cp a.war shop-1.jar";
+  await execOrThrow("sh", ["-c", pack], { cwd });
   const expected = { "a.tgz": "WEB-INF/web.xml", "a.war": "WEB-INF/web.xml", "shop-1.jar": "lib/shop.jar" };
   for (const [archive, file] of Object.entries(expected)) {
     const release = await readLocalRelease(join(cwd, archive), { ...SETTINGS, jar: "lib/shop.jar" }, []);
-    assert.equal(readFileSync(join(release.folder, file), "utf8"), "text");
+    assert.deepEqual(readFileSync(join(release.folder, file)), readFileSync(join(cwd, file.endsWith(".jar") ? archive : file)));
   }
   await assert.rejects(readLocalRelease(cwd, { ...SETTINGS, dependencies: "Gemfile" }, []), /lacks Gemfile/);
   await assert.rejects(readLocalRelease(cwd, { ...SETTINGS, exclude: ["*"] }, []), /is empty/);
+});
+
+test("an archive with a changed byte or without its checksum is refused", async () => {
+  for (const file of writeDamagedArchives(join(folder.path, "damaged")))
+    await assert.rejects(readLocalRelease(file, SETTINGS, []), /it is damaged or invalid\. Create or copy it again/, file);
 });
