@@ -147,7 +147,7 @@ test("an existing Tomcat cache folder is refused, and an existing tomcat user su
   assert.match((await adopt(node)).stderr, /this host already has \/var\/cache\/app/);
   await machine.output(`${leave}; rmdir /var/cache/app`);
   await bootstrapGroup(node);
-  await machine.output(`${leave}; userdel tomcat`);
+  await machine.output(`${leave}; userdel tomcat; rm -r /srv/app`);
 });
 
 for (const node of planned.appServers.filter(({ group }) => group in OTHER_RUNTIMES)) {
@@ -181,12 +181,22 @@ test("deploying next to an existing site that uses the same packages does not re
   assert.equal(await inspectExistingSite(), before);
 });
 
-test("releasing a host restores exactly its original files and packages", async (t) => {
+test("a released host keeps the application's files, also when it is adopted again", async () => {
+  const machine = hosts.get(SECOND)!;
+  await machine.output(`set -e; echo photo >/srv/app/current/upload.txt
+    cp -a /opt/ha-cluster /tmp; /opt/ha-cluster/leave.sh; mv /tmp/ha-cluster /opt`);
+  assert.equal(await machine.output("cat /srv/app/current/upload.txt"), "photo");
+  assert.match((await adopt(SECOND)).text, /moved the files .* to \/srv\/app\.\d/);
+  assert.equal(await machine.output("test ! -e /srv/app && cat /srv/app.*/current/upload.txt"), "photo");
+});
+
+test("releasing a host restores its original files and packages, apart from the application's", async (t) => {
   const before = await inspectExistingSite();
   for (const machine of hosts.values()) {
     const left = await machine.run("/opt/ha-cluster/leave.sh");
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
+    await machine.output("rm -r /srv/app*");
   }
   await assertHostsRestored();
   assert.equal(await inspectExistingSite(), before);

@@ -210,13 +210,13 @@ test("a group moves from unmanaged addresses to managed hosts in one run", async
   assert.deepEqual((JSON.parse(await cli("verify", "ours")) as { findings: unknown[] }).findings, []);
 });
 
-test("moving the group back to unmanaged addresses cleans up the hosts", async () => {
+test("moving the group back to unmanaged addresses cleans up the hosts, and keeps the application's files", async () => {
   await pulumi("up", "theirs");
   await waitForResponse("theirs");
   for (const host of hosts)
     assert.equal(
       await host.output("ls -d /srv/app /etc/ha-cluster /opt/ha-cluster /var/lib/ha-cluster 2>/dev/null || :"),
-      "",
+      "/srv/app",
     );
 });
 

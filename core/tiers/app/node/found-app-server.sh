@@ -4,11 +4,15 @@
 #   original/folder  names the runtime's cache folder, which did not exist before adoption and is deleted on release
 set -eu
 
+# Marks the application folder that an earlier release of this host left behind.
+RELEASED_APP_MARKER=.ha-cluster-released
+
 # app_server_check_adoptable FACTS: checks the address, and looks for path and port conflicts, before the first push.
 app_server_check_adoptable() {
     local path address conflicts
     ! has_saved_original_files || return 0
     for path in "$APP_ROOT" "$APP_UNIT" $(setting "$1" FOLDER); do
+        [ ! -e "$path/$RELEASED_APP_MARKER" ] || continue
         ! file_exists "$path" || fail "this host already has $path, which the deployment would overwrite. Move it away, or use another host."
     done
     address=$(setting "$1" ADDRESS)
@@ -20,7 +24,15 @@ $conflicts
 Stop that process. If it uses the application's port, you can instead choose another \`port\` for the group."
 }
 
-app_server_record_original_state() { setting "$ORIGINAL/facts.new" FOLDER >"$ORIGINAL/folder"; }
+app_server_record_original_state() {
+    local kept
+    setting "$ORIGINAL/facts.new" FOLDER >"$ORIGINAL/folder"
+    [ -e "$APP_ROOT/$RELEASED_APP_MARKER" ] || return 0
+    # Its releases may be outdated or belong to another group, so they must not run again.
+    kept=$APP_ROOT.$(date -u +%Y%m%dT%H%M%SZ)
+    mv -T "$APP_ROOT" "$kept"
+    log "moved the files of this host's previous application from $APP_ROOT to $kept"
+}
 
 # list_port_listeners ADDRESS "PORT…": prints the listeners on those ports of ADDRESS or a wildcard address.
 list_port_listeners() {
@@ -48,7 +60,12 @@ app_server_before_host_release() {
 app_server_restore_original_state() {
     systemctl daemon-reload
     leaving_accept_connections
-    rm -rf "${APP_ROOT:?}" "${UPLOAD_SPOOL:?}"
+    # The build folder holds only caches and the package managers' credentials.
+    rm -rf "${APP_ROOT:?}/.ha-cluster-build" "${UPLOAD_SPOOL:?}"
+    if [ -d "$APP_ROOT" ]; then
+        : >"$APP_ROOT/$RELEASED_APP_MARKER"
+        log "kept the application's files in $APP_ROOT"
+    fi
     [ ! -e "$ORIGINAL/folder" ] || xargs rm -rf <"$ORIGINAL/folder"
     # Installing nginx creates this page and its folders, and purging it does not remove them.
     if ! is_original_host_package nginx-common; then
