@@ -8,6 +8,9 @@ export interface CinderVolume {
   /** The volume's status, such as `available`, `attaching` or `in-use`. */
   status: string;
   attachments: { server_id: string }[];
+  /** The string `true` or `false`. */
+  bootable?: string;
+  availability_zone?: string;
 }
 
 /** One quota. An unlimited quota has the limit -1. */
@@ -54,9 +57,13 @@ export class Cinder {
     return response.volume_types.map(({ name }) => name);
   }
 
+  async listVolumes(): Promise<CinderVolume[]> {
+    return (await this.session.read<{ volumes: CinderVolume[] }>(this.serviceType, "volumes/detail")).volumes;
+  }
+
   /** Extends an attached volume to `size` GiB, unless it is that large already. */
   async extendBootVolume(id: string, size: number): Promise<void> {
-    type Volume = CinderVolume & { size: number; bootable: string };
+    type Volume = CinderVolume & { size: number };
     const read = async () => (await this.session.read<{ volume: Volume }>(this.serviceType, `volumes/${id}`)).volume;
     const settle = () => until(`volume ${id}`, read, ({ status }) => status !== "extending", { seconds: 600 });
     const before = await settle();

@@ -12,6 +12,17 @@ export interface NovaServer {
   metadata?: Record<string, string>;
   /** When the server was last built, rebuilt, evacuated or resized. The time is UTC but has no zone suffix. */
   "OS-SRV-USG:launched_at"?: string | null;
+  "OS-EXT-AZ:availability_zone"?: string;
+  /** The same for the project's servers on one hypervisor. Empty for a server that has none. */
+  hostId?: string;
+}
+
+export interface NovaServerGroup {
+  id: string;
+  name: string;
+  policies: string[];
+  /** The IDs of the servers. */
+  members: string[];
 }
 
 /**
@@ -161,6 +172,13 @@ export class Nova {
   /** Detaches a Neutron port from the server without deleting the port. */
   async detach(server: string, port: string): Promise<void> {
     await this.session.call("compute", `servers/${server}/os-interface/${port}`, "DELETE");
+  }
+
+  /** Returns those of the server groups that exist. */
+  async findServerGroups(ids: readonly string[]): Promise<NovaServerGroup[]> {
+    const read = (id: string) =>
+      this.session.read<{ server_group: NovaServerGroup }>("compute", `os-server-groups/${id}`).catch(ignoreNotFound);
+    return (await Promise.all(ids.map(read))).flatMap((response) => response?.server_group ?? []);
   }
 
   /** Lists the project's servers that are in ERROR. */

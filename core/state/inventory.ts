@@ -73,6 +73,8 @@ export interface DeployedMachine {
   isDedicatedHost?: true;
   /** The server's Nova instance, or the record of a dedicated host. Undefined if the Pulumi state has none. */
   server?: { id: string; urn: string };
+  /** The Nova ID of the server group that the server belongs in. */
+  serverGroup?: string;
   /** The URNs of a storage data node's Cinder volume, and of the Command that sets it up on the server. */
   volume?: { urn: string; command?: string };
   /** The server's Neutron ports, in the order of its network interfaces. */

@@ -145,9 +145,10 @@ function parseCloudResources(
   id: string,
   role: Role,
   hostname: string,
-): Pick<DeployedMachine, "server" | "volume" | "ports" | "floatingIpUrn"> {
+): Pick<DeployedMachine, "server" | "serverGroup" | "volume" | "ports" | "floatingIpUrn"> {
   const instance = state.ofType(INSTANCE_TYPE)[id];
   const volume = state.ofType(VOLUME_TYPE)[`${id}-data`];
+  const [groupUrn] = instance?.propertyDependencies?.["schedulerHints"] ?? [];
   const ports = listPortNames(role).map((name) => ({ name, port: state.ofType(PORT_TYPE)[`${id}-${name}`] }));
   // `pulumi refresh` removes a deleted port from the state, but the instance's inputs may still have the port's ID,
   // unless the instance was refreshed too.
@@ -156,6 +157,8 @@ function parseCloudResources(
     .filter((portId) => !ports.some(({ port }) => port?.id === portId));
   return {
     server: instance?.id === undefined ? undefined : { id: instance.id, urn: instance.urn },
+    // The instance's input keeps the ID of the group that it was created in, even if that group has been recreated.
+    serverGroup: state.resources.find(({ urn }) => urn === groupUrn)?.id,
     volume: volume && { urn: volume.urn, command: state.ofType(REMOTE_COMMAND_TYPE)[`${id}-volume`]?.urn },
     ports: ports
       .filter(({ port }) => port ?? instance)

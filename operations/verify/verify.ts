@@ -8,6 +8,7 @@ import { checkBackups } from "./checks/backups";
 import { checkJobConnections, checkLastJobRuns } from "./checks/jobs";
 import { checkSingletonWorkers, checkWorkers } from "./checks/workers";
 import { checkPages } from "./checks/pages";
+import { checkAntiAffinity, checkBootVolumeZones } from "./checks/placement";
 import { checkPrimaryKeys } from "./checks/primaryKeys";
 import { checkSchemas } from "./checks/schemas";
 import { checkTestRestores } from "./checks/testRestores";
@@ -69,7 +70,9 @@ import {
 import { readPendingChanges, type PreviewStep } from "../../clients/pulumi/previewSteps";
 import { inspectServers, type UnreachableServer } from "./gather/machine";
 import { Neutron, type NeutronPort, type NeutronSecurityGroupRule } from "../../clients/openstack/neutron";
-import { Nova, type NovaServer } from "../../clients/openstack/nova";
+import { Nova, type NovaServer, type NovaServerGroup } from "../../clients/openstack/nova";
+import { Cinder, type CinderVolume } from "../../clients/openstack/cinder";
+import { BOOT_VOLUME_METADATA_KEYS } from "../../core/plan/serverMetadata";
 import { type UrlProbeResult, probeUrl, probeUrlFromBalancer, lacksLocalRoute } from "./gather/endpoints";
 import { readCloudDrift } from "./gather/readCloudDrift";
 import { probeVipPorts, type VipPortProbe } from "./gather/vipPorts";
@@ -86,6 +89,9 @@ export interface ClusterObservations {
   rules?: NeutronSecurityGroupRule[] | Error;
   servers?: NovaServer[] | Error;
   ports?: NeutronPort[] | Error;
+  serverGroups?: NovaServerGroup[] | Error;
+  /** Listed only if a server boots from a volume. */
+  volumes?: CinderVolume[] | Error;
   /** Cloud resources that the Pulumi state lacks or has under another ID. `ha-cluster recover run` imports them. */
   unknown?: string[] | Error;
   pendingSteps: PreviewStep[] | Error;
@@ -159,14 +165,15 @@ async function queryCloudResources(
   stack: Stack,
   deployed: DeployedCluster,
   exported: string,
-): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "unknown">> {
+): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "serverGroups" | "volumes" | "unknown">> {
   const session = await resolveToValueOrError(openCloudSessionForStack(stack, deployed));
   if (session instanceof Error) return { rules: session, servers: session, ports: session, unknown: session };
   const { machines, cloud } = deployed;
   const neutron = new Neutron(session);
-  const [rules, servers, ports, unknown] = await Promise.all([
+  const nova = new Nova(session);
+  const [rules, servers, ports, serverGroups, unknown] = await Promise.all([
     resolveToValueOrError(neutron.listSecurityGroupRules(cloud.groups.keys())),
-    resolveToValueOrError(new Nova(session).servers()),
+    resolveToValueOrError(nova.servers()),
     resolveToValueOrError(
       neutron.listPorts(
         machines.flatMap((machine) => machine.ports.flatMap(({ id }) => (id === "" ? [] : id))),
@@ -174,9 +181,15 @@ async function queryCloudResources(
         machines.flatMap((machine) => machine.ports.flatMap(({ addresses }) => addresses)),
       ),
     ),
+    resolveToValueOrError(nova.findServerGroups([...new Set(machines.flatMap((each) => each.serverGroup ?? []))])),
     resolveToValueOrError(listPendingRecoverySteps(session, exported)),
   ]);
-  return { rules, servers, ports, unknown };
+  const hasBootVolumes = getListUnlessError(servers)?.some(
+    ({ metadata = {} }) => BOOT_VOLUME_METADATA_KEYS.settings in metadata,
+  );
+  const cinder = hasBootVolumes ? Cinder.find(session) : undefined;
+  const volumes = cinder && (await resolveToValueOrError(cinder.listVolumes()));
+  return { rules, servers, ports, serverGroups, volumes, unknown };
 }
 
 function resolveToValueOrError<T>(promise: Promise<T>): Promise<T | Error> {
@@ -199,6 +212,7 @@ export function evaluateObservations(
   const broken = findBrokenMachines(deployed, observations);
   const fullyBroken = new Set([...broken].filter(([, each]) => each.explainsAllFindings).map(([name]) => name));
   const ports = getListUnlessError(observations.ports);
+  const servers = getListUnlessError(observations.servers) ?? [];
   const disconnected = new Set(ports ? listDisconnectedServers(machines, ports) : []);
   const inspectedServers = observations.inspections.filter(
     ({ machine }) => !fullyBroken.has(machine.name) && !disconnected.has(machine.name),
@@ -269,10 +283,9 @@ export function evaluateObservations(
     ),
     ...reportFailedCloudQueries(observations),
     ...checkUnmanagedSecurityGroupRules(getListUnlessError(observations.rules) ?? [], deployed.cloud),
-    ...checkLeftoverCapacityTestServers(
-      getListUnlessError(observations.servers) ?? [],
-      new Set(machines.map(({ name }) => name)),
-    ),
+    ...checkLeftoverCapacityTestServers(servers, new Set(machines.map(({ name }) => name))),
+    ...checkAntiAffinity(machines, servers, getListUnlessError(observations.serverGroups) ?? []),
+    ...checkBootVolumeZones(machines, servers, getListUnlessError(observations.volumes) ?? []),
     ...(ports ? checkNeutronPorts(machines, ports) : []),
     ...checkOutdatedPulumiState(getListUnlessError(observations.unknown) ?? []),
     ...checkOrReportError("stack", "stack", "stack file and program", observations.pendingSteps, (steps) =>
@@ -366,8 +379,22 @@ function createMissingUrlsFinding(): Finding {
 }
 
 /** Reports failed cloud queries, with one finding per distinct error. */
-function reportFailedCloudQueries({ rules, servers, ports, unknown }: ClusterObservations): Finding[] {
-  const queries = Object.entries({ "rules made by hand": rules, servers, ports, state: unknown });
+function reportFailedCloudQueries({
+  rules,
+  servers,
+  ports,
+  serverGroups,
+  volumes,
+  unknown,
+}: ClusterObservations): Finding[] {
+  const queries = Object.entries({
+    "rules made by hand": rules,
+    servers,
+    ports,
+    "server groups": serverGroups,
+    volumes,
+    state: unknown,
+  });
   const errors = queries.flatMap(([what, observations]) =>
     observations instanceof Error && !(observations instanceof WrongCloudError)
       ? [{ what, message: observations.message }]

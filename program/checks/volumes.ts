@@ -1,13 +1,15 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cinder } from "../../clients/openstack/cinder";
 import type { CloudSession } from "../../clients/openstack/session";
+import { sortUnique } from "../../core/base/sortUnique";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { formatNameList } from "../../core/config/schema/messages";
 import { type Change, serversToCreate } from "../../core/diff/change";
 import { configKeyForBootVolume } from "../../core/diff/checks/machines";
 import type { Deployed } from "../../core/state/deployed";
-import type { Plan } from "../../core/plan/plan";
+import type { Plan, PlannedServer } from "../../core/plan/plan";
 import { providerErrorMessage } from "../cloud/providerError";
+import { logWarnings } from "../report";
 import { computeQuotaHeadroom, findExceededQuotas } from "./quota";
 
 /** A volume to create or extend. */
@@ -47,7 +49,10 @@ export async function checkCinderVolumes(
     const previous = current.bootVolume!;
     bootVolumes.push({ ...previous, size: planned.bootVolume!.size, key: configKeyForBootVolume(planned), previous });
   }
-  if (growing.length + possiblyNew.length + bootVolumes.length === 0) return [];
+  // Nova creates the boot volumes, but the provider needs its own Cinder client to change or attach a storage volume.
+  const mayAttach = [...serversToCreate(change), ...change.unfinished.map(({ planned }) => planned)];
+  const needsProviderClient = growing.length > 0 || mayAttach.some(({ volume }) => volume);
+  if (!needsProviderClient && bootVolumes.length === 0) return [];
   const check = async (): Promise<Problem[]> => {
     const cinder = Cinder.find(await openSession());
     const path = bootVolumes[0]?.key ?? "storage";
@@ -59,17 +64,17 @@ export async function checkCinderVolumes(
           hint: `remove \`${path}\`, or use a region for which \`openstack catalog list\` shows Cinder`,
         },
       ];
-    // Nova creates the boot volumes, so only storage volumes depend on the provider's Cinder client.
-    if (cinder.serviceType !== "volumev3" && growing.length + possiblyNew.length > 0)
+    if (cinder.serviceType !== "volumev3" && needsProviderClient)
       return [
         {
           path: "storage",
           cause: `needs Cinder under the service type volumev3, the only one that Pulumi's OpenStack provider 3.15.2 knows, but this cloud lists it only as ${cinder.serviceType}`,
-          hint: "ask the cloud's operator to also register Cinder's endpoint as volumev3, or remove `storage`",
+          hint: "ask the cloud's operator to also register Cinder's endpoint as volumev3",
         },
       ];
     const checks = [
       checkZones(cinder, possiblyNew),
+      warnSharedBootVolumeZone(cinder, serversToCreate(change)),
       checkTypes(cinder, [
         { path: "storage.volumeType", type: possiblyNew[0]?.type },
         ...bootVolumes.map(({ key, type }) => ({ path: `${key}.type`, type })),
@@ -98,6 +103,23 @@ async function checkZones(cinder: Cinder, volumes: readonly { zone: string }[]):
       cause: `volume zone ${zone} is not available; Cinder has ${zones.length > 0 ? formatNameList(zones) : "no available zone"}`,
       hint: "set it to a zone from `openstack availability zone list --volume`, preferably a different one for each datacenter",
     }));
+}
+
+/** Nova chooses a boot volume's zone. Only `ha-cluster verify` can see where it went if Cinder has the servers' zones. */
+async function warnSharedBootVolumeZone(cinder: Cinder, created: readonly PlannedServer[]): Promise<Problem[]> {
+  const servers = created.filter(({ bootVolume }) => bootVolume);
+  if (servers.length === 0) return [];
+  const zones = await cinder.listAvailableZones();
+  const missing = sortUnique(servers.map((each) => each.availabilityZone)).filter((zone) => !zones.includes(zone));
+  if (missing.length > 1)
+    logWarnings([
+      {
+        path: configKeyForBootVolume(servers[0]!),
+        cause: `Cinder lacks the zones ${formatNameList(missing)}, so their servers' boot volumes will share its default zone, whose failure would stop them all`,
+        hint: "ask the provider whether that zone survives the loss of a datacenter; if not, use flavors with a disk and no `bootVolume`",
+      },
+    ]);
+  return [];
 }
 
 async function checkTypes(cinder: Cinder, settings: readonly { path: string; type?: string }[]): Promise<Problem[]> {

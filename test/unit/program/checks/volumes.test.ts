@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
 import type { CloudSession } from "../../../../clients/openstack/session";
-import { computeClusterChange } from "../../../../core/diff/change";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
 import { parseDeployedState } from "../../../../core/state/parseState";
 import { createPlan } from "../../../../core/plan/plan";
 import { checkCinderVolumes } from "../../../../program/checks/volumes";
@@ -14,6 +15,7 @@ import {
   TRIXIE,
 } from "../../../support/mockCloud";
 import { dualStack, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
 
 before(installCloudMocks);
 
@@ -35,15 +37,14 @@ const session = {
   read: (_: string, path: string) => Promise.resolve(RESPONSES[path]),
 } as unknown as CloudSession;
 
-async function check(storage: object, deployedSize = 0, cloud = session): Promise<string[]> {
+async function check(storage: object, deployedSize = 0, cloud = session, mayRepair: string[] = []): Promise<string[]> {
+  const plan = createPlan(specOf(dualStack({ storage })));
   const deployed = {
-    ...parseDeployedState([]),
+    ...parseDeployedState(deployedSize > 0 ? stateOf(plan) : []),
     volumeSizes: { "storage-dc1": deployedSize, "storage-dc2": deployedSize },
   };
-  const plan = createPlan(specOf(dualStack({ storage })));
-  return problemPaths(
-    await checkCinderVolumes(plan, deployed, computeClusterChange(plan, deployed), () => Promise.resolve(cloud)),
-  );
+  const change = computeClusterChange(plan, deployed, { ...NO_OPERATOR_OVERRIDES, mayRepair });
+  return problemPaths(await checkCinderVolumes(plan, deployed, change, () => Promise.resolve(cloud)));
 }
 
 test("storage is refused in a cloud without Cinder", async () => {
@@ -51,12 +52,27 @@ test("storage is refused in a cloud without Cinder", async () => {
   assert.deepEqual(problemPaths(await findCloudProblems({ storage: { size: 1 } })), ["storage"]);
 });
 
-test("storage is refused if the catalog lists Cinder only as block-storage, unless no volume changes", async () => {
+test("storage is refused if the catalog lists Cinder only as block-storage, unless no volume is changed or attached", async () => {
   const cloud = Object.create(session) as CloudSession;
   cloud.endpoint = (type) => (type === "block-storage" ? "cinder" : "");
   assert.deepEqual(await check({ size: 2 }, 0, cloud), ["storage"]);
   assert.deepEqual(await check({ size: 2 }, 1, cloud), ["storage"]);
   assert.deepEqual(await check({ size: 2 }, 2, cloud), []);
+  assert.deepEqual(await check({ size: 2 }, 2, cloud, ["dev-storage-dc1"]), ["storage"]);
+  assert.deepEqual(await check({ size: 2 }, 2, cloud, ["dev-storage-dc3", "dev-db-dc1"]), []);
+});
+
+test("new boot volumes cause a warning if Cinder lacks several of their servers' zones", async (t) => {
+  const warn = t.mock.method(pulumi.log, "warn", () => Promise.resolve());
+  const create = (datacenters: object) => {
+    const plan = createPlan(specOf(dualStack({ datacenters, loadBalancers: { bootVolume: { size: 5 } } })));
+    const deployed = parseDeployedState([]);
+    return checkCinderVolumes(plan, deployed, computeClusterChange(plan, deployed), () => Promise.resolve(session));
+  };
+  await create({ dc1: {}, dc2: {}, dc3: {} });
+  assert.equal(warn.mock.callCount(), 0);
+  await create({ dc1: {}, dc2: { availabilityZone: "b" }, dc3: {} });
+  assert.match(warn.mock.calls[0]!.arguments[0]!, /loadBalancers\.bootVolume\s+Cinder lacks the zones `b`.*`dc3`/);
 });
 
 test("an unknown zone or type is refused only for new volumes", async () => {
