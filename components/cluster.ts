@@ -34,7 +34,6 @@ import { declareInRolloutOrder } from "./rolloutOrder";
 import { Witness } from "./witness";
 import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/state/rolloutRecord";
 import { CLUSTER_TYPE } from "../core/state/resources";
-import { ownsServers } from "../core/base/machineSources";
 
 export interface ClusterArgs {
   plan: Plan;
@@ -57,7 +56,7 @@ export interface ClusterArgs {
   inPart?: boolean;
   /** Whether `pulumi destroy` may delete the cluster. */
   mayDestroy: boolean;
-  /** Blocks `pulumi destroy` regardless of `mayDestroy`, on existing hosts too. */
+  /** Blocks `pulumi destroy` regardless of `mayDestroy`. */
   isProtected?: boolean;
 }
 
@@ -147,10 +146,10 @@ export class Cluster extends pulumi.ComponentResource {
       );
       everything.push(...keyRemovals);
     }
-    const protect = args.isProtected === true || (ownsServers(plan) && !args.mayDestroy);
+    const { mayDestroy, isProtected = false } = args;
     this.done = new Protection(
       `${name}-protection`,
-      { protect, everything, rollout: args.begun.number - (args.inPart === true ? 1 : 0) },
+      { mayDestroy, isProtected, everything, rollout: args.begun.number - (args.inPart === true ? 1 : 0) },
       parent,
     );
     // During an SSH key rotation, the stack outputs keep the old keys until the servers have removed them, because

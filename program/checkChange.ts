@@ -96,6 +96,7 @@ function readOperatorIntent({ spec, deployed }: LoadedStack, options: RunOptions
   return {
     mayDelete: spec.mayDelete,
     mayReplace: spec.mayReplace,
+    mayDestroy: spec.mayDestroy,
     mayRepair: [...options.serversToReplace, ...targeted.map(({ hostname }) => hostname)],
     replaceTargets,
     lostServers: options.lostServers,

@@ -75,7 +75,7 @@ export function declareCluster(
   options: RunOptions,
   front?: FrontNetwork,
 ): DeclaredCluster {
-  const { spec, plan, secrets, deployed, nodeFiles, releases } = stack;
+  const { plan, secrets, deployed, nodeFiles, releases } = stack;
   const { change, history, runNote } = diff;
   const bundles = renderConfigTextByServer(plan, nodeFiles.samples);
   const derived = DerivedSecrets.of(secrets, plan);
@@ -107,7 +107,7 @@ export function declareCluster(
     releases,
     restartGuard: stack.restartGuard,
     inPart: options.isTargetedRun,
-    mayDestroy: spec.mayDestroy,
+    mayDestroy: change.permissions.valid.mayDestroy,
     isProtected: options.isProtected,
   };
   const cluster = new Cluster("cluster", args, { ...placeComponent(CLUSTER_TYPE, stack, options), transformations });

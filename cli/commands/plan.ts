@@ -140,7 +140,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
       ...describeReleaseChanges(releaseInfo.releases, deployed.releases),
     ];
   } else {
-    const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
+    const intent = { ...spec, mayRepair: [] };
     const change = computeClusterChange(plan, deployed, intent);
     const refused = checkDiff(plan, intent, secrets, deployed, change);
     if (refused.length > 0) return printProblems(refused, file);

@@ -1,4 +1,5 @@
 import { buildSecrets, buildSpec } from "./build";
+import { checkMayDestroy } from "./checks/confirmations";
 import { checkExistingHosts } from "./checks/existing";
 import { checkExternalNetwork } from "./checks/external";
 import { checkMachineSource, hasKeyAtPath } from "./checks/machineSource";
@@ -13,7 +14,16 @@ import type { DeployedLayout } from "./slots";
 import { MAX_DATACENTERS, type Secrets, type Spec } from "./spec";
 
 /** The top-level keys of a stack with `ownConfig`. The other keys describe files that ha-cluster would generate. */
-const APPLICABLE_KEYS = ["customer", "machines", "ownConfig", "vips", "external", "interfaces", "rootSecret"];
+const APPLICABLE_KEYS = [
+  "customer",
+  "machines",
+  "ownConfig",
+  "vips",
+  "external",
+  "interfaces",
+  "rootSecret",
+  "mayDestroy",
+];
 
 export const GENERATED_CONFIG_KEYS = [
   ...Object.keys(stackFileSchema.shape).flatMap((key) => (APPLICABLE_KEYS.includes(key) ? [] : [[key]])),
@@ -106,4 +116,5 @@ function* checkValues(draft: PartialStackFile, stack: string): Generator<Problem
   yield* checkVips(draft, { ...external, networks: {} });
   yield* checkExistingHosts(draft, external, undefined);
   yield* checkSecrets(draft);
+  yield* checkMayDestroy(draft, stack);
 }

@@ -23,6 +23,7 @@ import { computePushTrigger, REMOVAL_REASON } from "../state/pushTriggers";
 import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../state/login";
 import { mapValues } from "../base/records";
 import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
+import { type PermissionStatus, sortOutPermissions } from "./permissions";
 import { hasCloud, ownsServers } from "../base/machineSources";
 
 /** A server that will be resized or recreated. */
@@ -42,6 +43,7 @@ export interface OperatorOverrides {
   mayDelete: readonly string[];
   /** IDs of the servers that may be recreated with a new image or in a new zone, from the stack file. */
   mayReplace: readonly string[];
+  mayDestroy?: boolean;
   /** Host names of the servers that were passed to `ha-cluster replace` or `pulumi up --replace`. */
   mayRepair: readonly string[];
   /** The URNs that were passed to `pulumi up --replace`. They may contain wildcards. */
@@ -91,7 +93,6 @@ export interface Change
     MatchedServers,
     SshAccessChanges,
     Pick<Deployed, "isBootstrapped" | "bootstrappedGroups">,
-    Pick<OperatorOverrides, "mayReplace">,
     Pick<CloudFacts, "enablesPortSecurity"> {
   /** Whether the stack has no servers yet. */
   isFirstDeployment: boolean;
@@ -136,8 +137,9 @@ export interface Change
   rejoining: string[];
   /** IDs of the servers that stay in the plan and that are unhealthy or drained. */
   unhealthy: string[];
-  /** IDs in `mayReplace` whose servers already match the stack file. */
-  leftoverMayReplace: string[];
+  /** The entries of `mayReplace` that have not expired. */
+  mayReplace: readonly string[];
+  permissions: PermissionStatus;
   /** The pending or most recent step that takes a server out of service before it is stopped or removed, by ID. */
   decommissions: Record<string, OneTimeStep>;
   /**
@@ -197,9 +199,21 @@ export function computeClusterChange(
   overrides: OperatorOverrides = NO_OPERATOR_OVERRIDES,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Change {
-  const { mayReplace, mayRepair, replaceTargets = [], lostServers = [], rebuilt = [], unhealthy = [] } = overrides;
+  const {
+    mayDestroy = false,
+    mayRepair,
+    replaceTargets = [],
+    lostServers = [],
+    rebuilt = [],
+    unhealthy = [],
+  } = overrides;
   const servers = matchServers(plan, deployed, cloud);
   const { created, kept, unfinished, leaving } = servers;
+  const unedited = kept
+    .filter((pair) => describeReasonsToRecreate(pair, cloud, { byName: true }).length === 0)
+    .map(({ planned }) => planned.id);
+  const permissions = sortOutPermissions({ mayReplace: overrides.mayReplace, mayDestroy }, deployed, unedited);
+  const { mayReplace } = permissions.valid;
   const lost = [
     ...created.filter(({ id }) => deployed.serversWithoutInstance.includes(id)),
     ...unfinished.map((pair) => pair.planned),
@@ -307,9 +321,7 @@ export function computeClusterChange(
     unhealthy: [...kept.map(({ current }) => current), ...plan.appServers.filter(({ host }) => host)]
       .filter(({ hostname }) => unhealthy.includes(hostname))
       .map(({ id }) => id),
-    leftoverMayReplace: kept
-      .filter((pair) => mayReplace.includes(pair.planned.id) && describeReasonsToRecreate(pair, cloud).length === 0)
-      .map(({ planned }) => planned.id),
+    permissions,
     decommissions,
     pushTriggers: Object.fromEntries(PUSH_STEPS.map((step) => [step, computeTriggers(step)])) as Change["pushTriggers"],
     transitions,

@@ -439,7 +439,7 @@ export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {
   },
   mayDestroy: {
     effect: "nothing",
-    details: "`mayDestroy` deletes nothing by itself. It permits a later `pulumi destroy`",
+    details: "`mayDestroy` deletes nothing by itself. It permits `pulumi destroy` until the next `pulumi up`",
   },
   "secretVersions.databasePassword": {
     effect: "restart",

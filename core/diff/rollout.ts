@@ -7,6 +7,7 @@ import { isBackendTransitionDue } from "./backendTransition";
 import type { Change } from "./change";
 import type { Deployed } from "../state/deployed";
 import { renderConfigTextByServer } from "./files";
+import { listPermissionsUsedUp } from "./permissions";
 import { releaseChainOf, sortAppServersForRollout } from "./releases";
 import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
 import { getStoreNameOfServer } from "../tiers/store/stores";
@@ -158,5 +159,6 @@ export function createRolloutRecord(
       ...(before && { before }),
     },
     served: listDistinctSites([planServedSite(plan), ...readServedSites({ rollout, configs })]),
+    expiredPermissions: { before: change.permissions.expired, after: listPermissionsUsedUp(change) },
   };
 }

@@ -7,6 +7,7 @@ import { describeClientImpact } from "../state/legacy/clientImpact";
 import { type Change, serversToRepair } from "./change";
 import { type Deployed, type DeployedServer } from "../state/deployed";
 import { describeRelaxedHealthChecks } from "./backendTransition";
+import { describePermissions } from "./permissions";
 import type { PlannedServer } from "../plan/plan";
 import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
 import { APP_PACKAGES_FILE } from "../tiers/app/optionFiles";
@@ -174,7 +175,7 @@ export function summarizeDiff(
     ...describeInterruptedRollout(deployed),
     ...describeOutdatedImages(change),
     ...describeOutdatedRootDisks(change),
-    ...describeStaleReplacePermissions(change),
+    ...describePermissions(change.permissions),
     ...describeZoneMoves(change),
     ...describeRelaxedHealthChecks(change.backendTransition),
     ...describePasswordOverlap(change),
@@ -256,14 +257,6 @@ function describeOutdatedRootDisks({ kept, mayReplace }: Change): string[] {
   if (ids.length === 0) return [];
   return [
     `bootVolume: not applied to ${ids.join(", ")}; to recreate a server with the configured root disk, add it to \`mayReplace\``,
-  ];
-}
-
-/** Warns about leftover `mayReplace` entries, which would recreate the servers when the provider updates the image. */
-function describeStaleReplacePermissions({ leftoverMayReplace: ids }: Change): string[] {
-  if (ids.length === 0) return [];
-  return [
-    `mayReplace: ${ids.join(", ")} already ${ids.length === 1 ? "matches" : "match"} the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild`,
   ];
 }
 

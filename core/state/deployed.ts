@@ -67,6 +67,8 @@ export interface Deployed extends DeployedInventory {
   /** Names of the cloud resources that an interrupted run was creating. They may or may not exist. */
   pendingCreates: string[];
   rollout: LastRollout;
+  /** Whether a run has completed, and nothing stops `pulumi destroy`. */
+  isUnprotected: boolean;
   /** The application release that the last `pulumi up` deployed or tried to deploy, by application group. */
   releases: RecordedReleases;
   /** The release that was last uploaded to each application server, by server ID. */
@@ -182,6 +184,14 @@ export interface LastRollout {
   served?: ServedSite[];
   /** Fingerprints of the secrets in the stack file. Older ha-cluster versions did not record them. */
   secrets?: SecretFingerprints;
+  /** The permissions that completed runs have used up. Releases up to 0.3.0 did not record them. */
+  expiredPermissions?: Permissions;
+}
+
+/** The stack file's permissions that last for one change; see core/diff/permissions.ts. */
+export interface Permissions {
+  mayReplace: readonly string[];
+  mayDestroy: boolean;
 }
 
 /**

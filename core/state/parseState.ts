@@ -58,7 +58,8 @@ export function parseDeployedState(
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 
   const record = unwrapSecrets(cluster?.outputs?.["rollout"]) as RolloutRecord | undefined;
-  const isComplete = record?.number === state.first(PROTECTION_TYPE)?.outputs?.["rollout"];
+  const protection = state.first(PROTECTION_TYPE);
+  const isComplete = record?.number === protection?.outputs?.["rollout"];
   const deployed: Deployed = omitUndefined({
     ...inventory,
     ...parseCloudLayout(state, inventory),
@@ -88,6 +89,7 @@ export function parseDeployedState(
     rollout: record
       ? readLastRollout(mapConfigTextsInRolloutRecord(record, expand), isComplete, { configs, steps, servers })
       : readLegacyRollout(state, pending),
+    isUnprotected: protection !== undefined && protection.protect !== true,
     last: record?.by && { number: record.number, by: record.by, ended: isComplete },
   });
   return {

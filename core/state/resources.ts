@@ -15,6 +15,7 @@ export interface StateResource {
   delete?: boolean;
   /** The resource has been deleted and is waiting to be recreated. */
   pendingReplacement?: boolean;
+  protect?: boolean;
   /** `pulumi state taint` has marked the resource for replacement. */
   taint?: boolean;
   /** Pulumi drops the resource from the state instead of deleting it. */

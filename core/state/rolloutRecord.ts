@@ -1,5 +1,5 @@
 import type { ServedSite } from "../plan/servedSite";
-import type { Deployed, LastRollout, ActiveSecretVersions } from "./deployed";
+import type { Deployed, LastRollout, ActiveSecretVersions, Permissions } from "./deployed";
 import { includesPushEvent, rerunReasonAfterInterruption } from "./pushTriggers";
 import { withInitialVersions } from "./legacy/olderRecords";
 import { diffBundles, applyBundleDiff } from "../render/bundle";
@@ -27,6 +27,8 @@ export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secret
   certificates?: { brought: string[]; before?: string[] };
   /** What this run's plan serves, followed by what the load balancers may have served before. */
   served?: ServedSite[];
+  /** The permissions that had expired before this run, and those that will have once it completes. */
+  expiredPermissions?: { before: Permissions; after: Permissions };
 }
 
 export interface RolloutStep {
@@ -74,6 +76,7 @@ export function readLastRollout(record: RolloutRecord, isComplete: boolean, push
     certificates: certificates && (isComplete ? brought : before && [...new Set([...brought, ...before])]),
     secrets,
     served: isComplete ? served?.slice(0, 1) : served,
+    expiredPermissions: record.expiredPermissions?.[isComplete ? "after" : "before"],
     settled: untouched && [...untouched, ...made.filter((id) => id in pushes.configs)],
   });
 }

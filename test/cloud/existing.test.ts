@@ -238,6 +238,9 @@ describe("taking over existing hosts", () => {
   });
 
   test("after an interrupted `destroy`, the next one restores every host to its original state", async () => {
+    assert.match((await pulumi(stack.ipv6, ...destroy)).stdout, /set-mayDestroy\S* cannot be deleted/);
+    await pulumiOrFail(stack.ipv6, "config", "set", "ha-cluster:mayDestroy", "acme");
+    await pulumiOrFail(stack.ipv6, ...up);
     await interruptPulumi(stack.ipv6, destroy, LAST, "grep -q EQUAL /etc/keepalived/keepalived.conf", "leave.sh");
     await pulumiOrFail(stack.ipv6, ...destroy);
     await theirs.waitForVipHolder(VIP.ipv4, INTERNAL_VIP);

@@ -103,7 +103,7 @@ describe("unsafe changes to a running cluster", () => {
     const [state, cloud] = [await readStateResources(stack), await snapshotServers()];
     const { code, stdout } = await stack.pulumi(["destroy", "--yes", "--skip-preview", ...stackArguments(stack)]);
     assert.notEqual(code, 0);
-    assert.match(stdout, /cluster-protection/);
+    assert.match(stdout, /set-mayDestroy\S* cannot be deleted/);
     assert.deepEqual([...(await readStateResources(stack)).keys()], [...state.keys()]);
     assert.deepEqual(await snapshotServers(), cloud);
   });

@@ -9,6 +9,10 @@ import { servingDatacenterNames } from "./quorum";
 export function* checkDestructiveChangeConfirmations(draft: PartialStackFile, stack: string): Generator<Problem> {
   yield* checkMayDelete(draft);
   yield* checkMayReplace(draft);
+  yield* checkMayDestroy(draft, stack);
+}
+
+export function* checkMayDestroy(draft: PartialStackFile, stack: string): Generator<Problem> {
   const { mayDestroy } = draft;
   const cluster = draft.clusterName ?? draft.customer ?? stack;
   if (mayDestroy !== undefined && mayDestroy !== cluster) {

@@ -29,7 +29,6 @@ const OWNED_SERVER_KEYS: KeyPathSegment[][] = [
   ["storage"],
   ["mayDelete"],
   ["mayReplace"],
-  ["mayDestroy"],
   ["image"],
   ["loadBalancers"],
   ["nameservers"],

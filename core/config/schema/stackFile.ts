@@ -581,11 +581,12 @@ export const stackFileSchema = z
       .default([])
       .register(docs, {
         description:
-          "A list of the servers (`lb-dc1`) that `pulumi up` may recreate, one at a time, to apply a new `image`, `bootVolume` or `availabilityZone`",
+          "A list of the servers (`lb-dc1`) that `pulumi up` may recreate, one at a time, to apply a new `image`, `bootVolume` or `availabilityZone`. An entry [lasts for one change](change-a-cluster.md#permissions-last-for-one-change)",
         limits: "IDs of servers that the stack file defines",
       }),
     mayDestroy: text("the cluster's name", "acme").optional().register(docs, {
-      description: "Permits `pulumi destroy`. Set it to the cluster's name and run `pulumi up` first",
+      description:
+        "Permits `pulumi destroy`. Set it to the cluster's name and run `pulumi up` first. The next `pulumi up` protects the cluster again",
       default: "none: `pulumi destroy` stops before it deletes anything",
       limits: "the cluster's name",
     }),

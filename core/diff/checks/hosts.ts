@@ -29,7 +29,7 @@ export function checkOwnConfigUnchanged({ loadBalancers }: Plan, { configs }: Pi
     {
       path: "ownConfig",
       cause: "cannot be added or removed while ha-cluster manages the hosts",
-      hint: "run `pulumi destroy`, which restores the hosts' original files, and then `pulumi up`",
+      hint: "undo this change, set `mayDestroy`, and run `pulumi up` and `pulumi destroy`, which restores the hosts' original files. Then make the change",
     },
   ];
 }

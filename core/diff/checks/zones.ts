@@ -13,7 +13,7 @@ export const MOVE_VIA_UNUSED_ZONE_HINT =
  * configured zone, as after a provider's rename or a corrected typo. Otherwise the server must move, which requires
  * `mayReplace`.
  */
-export function checkZoneChanges({ rezoned, replaced }: Change, { zones }: CloudFacts): Problem[] {
+export function checkZoneChanges({ rezoned, replaced, permissions }: Change, { zones }: CloudFacts): Problem[] {
   const moved = rezoned.filter(
     ({ planned }) => (zones[planned.id] ?? planned.availabilityZone) !== planned.availabilityZone,
   );
@@ -21,10 +21,13 @@ export function checkZoneChanges({ rezoned, replaced }: Change, { zones }: Cloud
     .filter(({ planned }) => !replaced.some((each) => each.planned.id === planned.id))
     .map(({ planned, current }) => {
       const ids = moved.map((each) => each.planned).filter(({ datacenter }) => datacenter === planned.datacenter);
+      const renewal = ids.some(({ id }) => permissions.expired.mayReplace.includes(id))
+        ? "first run `pulumi up` in that zone without the expired `mayReplace`, then "
+        : "";
       return {
         path: configKeyForAvailabilityZone(planned),
         cause: `is ${planned.availabilityZone}, but ${current.hostname} runs in ${zones[planned.id]!}: it would have to be deleted and recreated in the new zone`,
-        hint: `set it to ${zones[planned.id]!}. To move the servers one at a time, add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
+        hint: `set it to ${zones[planned.id]!}. To move the servers one at a time, ${renewal}add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
       };
     });
 }

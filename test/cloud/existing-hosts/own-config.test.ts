@@ -311,6 +311,12 @@ describe("adopting a hand-built pair with its own configuration", () => {
   });
 
   test("destroy restores the hosts, keeps the renewed certificate and fails no request", async () => {
+    assert.match(outputOf(await pulumi("destroy", "--yes", "--skip-preview"), false), /set-mayDestroy/);
+    // The previous test's failed run is completed here, which the renewed certificate would stop.
+    await onBothHosts(`cp /run/old.pem ${CERTIFICATE_PATH}`);
+    outputOf(await pulumi("config", "set", "ha-cluster:mayDestroy", NAME));
+    outputOf(await pulumi(...up));
+    await onBothHosts(`cp /run/renewed.pem ${CERTIFICATE_PATH}`);
     await setServerStates();
     await underTraffic(async () => outputOf(await pulumi("destroy", "--yes", "--skip-preview")));
     await assertServerStates();

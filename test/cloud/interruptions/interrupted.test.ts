@@ -8,6 +8,7 @@ import {
   waitForStateWrite,
 } from "../harness/interruptRun";
 import { RandomInterruptions, type InterruptionPoint } from "../harness/randomInterruptions";
+import { StackFile } from "../../../harness/stackFile";
 import { Tenant, tenantStackFile } from "../harness/tenant";
 import { readStateResources } from "../harness/deployedResources";
 import { FAULT_ROUNDS } from "../../support/faultRounds";
@@ -20,8 +21,7 @@ const interruptions = new RandomInterruptions(Date.now() % 1_000_000);
 /** Uses only two datacenters to save time, because each interruption repeats part of a run. */
 const STACK_FILE = tenantStackFile()
   .set("datacenters", { dc1: {}, dc2: {} })
-  .set("quorumRisk", { acceptedBy: "the tests", on: "2026-12-18" })
-  .set("mayDestroy", NAME);
+  .set("quorumRisk", { acceptedBy: "the tests", on: "2026-12-18" });
 
 /** The commands to run to completion, and the points at which each is interrupted first. */
 const PHASES: { what: string; command: InterruptibleCommand; points: InterruptionPoint[] }[] = [
@@ -73,6 +73,10 @@ describe("randomly interrupted runs", () => {
       for (const { what, command, points } of PHASES) {
         t.diagnostic(what);
         const stack = await guest.open(STACK_FILE, folder.path);
+        if (command === "destroy") {
+          StackFile.read(stack.options.configFile!).set("mayDestroy", NAME).write(stack.options.configFile!);
+          await stack.up();
+        }
         for (const point of missed().filter((each) => points.includes(each))) {
           const came = await interruptions.interrupt(
             t,

@@ -53,7 +53,6 @@ describe("two load balancers that boot a stock Debian 13 from volumes", () => {
       monitoring: { alerts: "none" },
       // An emulated CPU can stall for longer than three of the default intervals.
       vrrp: { advertInterval: 2, version: 3 },
-      mayDestroy: NAME,
     });
   });
 
@@ -216,6 +215,8 @@ test $(cat /proc/sys/net/ipv4/conf/eth0/rp_filter) = 2`,
   });
 
   test("`pulumi destroy` deletes the volumes", async () => {
+    configure({ mayDestroy: NAME });
+    await stack.up([], COMMAND_OPTIONS);
     await stack.destroy();
     await until("the volumes' deletion", listVolumeIds, (ids) => ids.length === 0);
   });

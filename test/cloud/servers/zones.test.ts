@@ -63,6 +63,8 @@ describe("two datacenters exchange their zones", () => {
     const now = await snapshotServers();
     for (const [name, is] of before) assert.equal(now.get(name) === is, name.includes("dc3"), name);
     await assertDatabaseIntact();
+    // This run also lets the next test list the same servers again.
+    stack = await openTestStack(inZones({ dc1: "dc2", dc2: "dc1" }, []), folder.path);
     await stack.up(["--expect-no-changes"]);
   });
 

@@ -81,6 +81,14 @@ test("a failed step is the only error, and the next run completes the cluster", 
   assert.ok(changes.includes("create app-dc1-1-release"), changes.join());
 });
 
+test("a plain `destroy` deletes nothing, and names `mayDestroy`", async () => {
+  const { code, output, changes } = await run("destroy", "function");
+  assert.notEqual(code, 0);
+  assert.match(output, /set-mayDestroy\S* cannot be deleted/);
+  assert.doesNotMatch(output, /cluster-protection" cannot be deleted/);
+  assert.deepEqual(changes, []);
+});
+
 test("HaCluster takes over with a parent and an explicit provider, also after a failed attempt", async () => {
   await stack.runOrThrow(["config", "set", "pulumi:disable-default-providers", '["openstack"]']);
   const stopped = await run("up", "protected", { STUB_REPLACES: "lb-dc2" });
@@ -113,6 +121,7 @@ test("the commands find the cluster and its arguments, without stack outputs or 
   const { urls, machines, cloud } = await readDeployedCluster(stack);
   assert.deepEqual(urls, ["http://203.0.113.21/"]);
   assert.equal(machines.find(({ id }) => id === "db-dc3")!.datacenter, "dc3");
+  assert.equal(machines.find(({ id }) => id === "db-dc3")!.serverGroup, "id-of-group-database");
   assert.equal(cloud.provider["authUrl"], stack.env["CLOUD_URL"]);
   assert.equal((await readStackConfig(stack, await stack.deployed()))["rootSecret"], ROOT_SECRET);
 });
@@ -133,3 +142,8 @@ for (const [command, variant, message] of [
       [],
     );
   });
+
+test("a forgotten `mayDestroy` no longer allows `destroy` after another `up`", async () => {
+  assert.match((await run("up", "")).output, /mayDestroy: the permission has expired/);
+  assert.match((await run("destroy", "")).output, /set-mayDestroy\S* cannot be deleted/);
+});

@@ -128,7 +128,6 @@ describe("while a server is missing or its setup is unfinished", () => {
           change.postponed.map(({ planned }) => planned.id).sort(),
           ALL_SERVER_IDS.filter((each) => each !== id).sort(),
         );
-        assert.deepEqual(change.leftoverMayReplace, []);
       }),
     );
   });
@@ -179,16 +178,4 @@ describe("while a server is missing or its setup is unfinished", () => {
     const renamed = { images: { [NEWER_IMAGE]: "id-of-debian-12" }, zones: {} };
     assert.deepEqual(remade(dualStack({ image: NEWER_IMAGE }), renamed), [], "the same image under another name");
   });
-});
-
-test("the summary advises removing mayReplace entries that are no longer needed", () => {
-  const told = (now: RawStack): string[] => {
-    const { change, standing, planned } = diffAgainstDefault(now);
-    return summarizeDiff(change, standing, renderConfigTextByServer(planned, SAMPLES));
-  };
-  assert.deepEqual(told(dualStack({ mayReplace: ["lb-dc1", "lb-dc2"] })), [
-    "mayReplace: lb-dc2, lb-dc1 already match the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild",
-  ]);
-  const half = told(dualStack({ loadBalancers: { image: NEWER_IMAGE }, mayReplace: ["lb-dc1", "db-dc1"] }));
-  assert.ok(half.some((line) => line.startsWith("mayReplace: db-dc1 already matches the stack file;")));
 });

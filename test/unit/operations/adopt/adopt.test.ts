@@ -198,8 +198,13 @@ describe("the operator's own configuration", () => {
       "vips.a.ipv4": { vips: { a: { ipv4: "203.0.113.9" } } },
       "ownConfig.folder": { ownConfig: { folder: "missing" } },
       ownConfig: { machines: {} },
+      mayDestroy: { mayDestroy: "another-cluster" },
     }))
       assert.equal(planWithIpv6(GLOBAL, keys).refused![0], path);
+  });
+
+  test("mayDestroy is accepted", () => {
+    assert.deepEqual(planWithIpv6(GLOBAL, { customer: "acme", mayDestroy: "acme" }).refused, []);
   });
 
   test("adding or removing ownConfig on deployed hosts is refused", () => {
