@@ -1,6 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { PlannedAppServer } from "../core/plan/plan";
+import { renderFloatingIpRules } from "../core/render/nftables";
 import { canRegisterHooks } from "./canRegisterHooks";
+import { selectVipFloatingIps } from "./floatingIpProbes";
 import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 import { reportCommandWarnings } from "./remote";
 
@@ -24,8 +26,10 @@ export class AppServer extends pulumi.ComponentResource {
     const { change, releases } = args.context;
     const release = releases[args.node.group];
     const { serversNamed } = args.node;
+    const floatingIps = selectVipFloatingIps(args.context);
     const { machine, done } = declareInternalServer(this, args, {
       ...(release && { delivery: { release, isAlreadyUploaded: change.serversWithRelease.includes(args.node.id) } }),
+      ...(floatingIps && { floatingIpRules: floatingIps.apply(renderFloatingIpRules) }),
       ...(args.node.isBootstrapNode && {
         bootstrapStep: {
           name: `${serversNamed}-founding`,

@@ -26,7 +26,7 @@ export interface InternalServerArgs<Node> {
 export function declareInternalServer(
   parent: pulumi.Resource,
   { context, node, jump, gate: dependencies, turn }: InternalServerArgs<InternalServer>,
-  extraSteps: Pick<ServerDeploymentArgs, "bootstrapStep" | "delivery"> = {},
+  extraSteps: Pick<ServerDeploymentArgs, "bootstrapStep" | "delivery" | "floatingIpRules"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
   // Wait until the load balancer that serves as SSH jump host is configured. Loading its firewall for the first time
   // hangs open connections that conntrack does not know. It is also the gateway to the package repositories.

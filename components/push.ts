@@ -3,6 +3,8 @@ import type { Change } from "../core/diff/change";
 import type { Role } from "../core/plan/servers";
 import type { ConfigFile } from "../core/base/file";
 import { bundleFiles } from "../core/render/bundle";
+import { FLOATING_IP_RULES_FILE } from "../core/render/nftables";
+import { FIREWALL_FILE } from "../core/state/ServerFiles";
 import type { Machine } from "./machines/machine";
 import { uploadRelease, type ReleaseUploadArgs } from "./release";
 import {
@@ -42,6 +44,8 @@ export interface ServerDeploymentArgs {
   bootstrapStep?: BootstrapStep;
   /** The release for an application server, if the stack file specifies one. */
   delivery?: ReleaseUploadArgs;
+  /** For an application server on a routed network, the text of {@link FLOATING_IP_RULES_FILE}. */
+  floatingIpRules?: pulumi.Output<string>;
 }
 
 export interface BootstrapStep {
@@ -74,6 +78,9 @@ export function pushToServer(
 ): pulumi.Resource {
   return prepareConfigPush(name, args, opts, dependencies).pushConfig([]);
 }
+
+/** Reloads the firewall only if it already includes the rules. Otherwise, the configuration push loads them. */
+const INSTALL_FLOATING_IP_RULES = `sh -ec 'cat >"$0"; sync "$0"; ! grep -qsF "$0" "$1" || nft -f "$1"' ${FLOATING_IP_RULES_FILE} ${FIREWALL_FILE}`;
 
 export interface PreparedConfigPush {
   /** The commands, such as uploading secrets, that must complete before configuration files are installed. */
@@ -116,7 +123,16 @@ export function prepareConfigPush(
       args.machine,
       { ...opts, dependsOn: ready },
     );
-  const prerequisites = [secrets, bootstrap, release, volume].filter((each) => each !== undefined);
+  // An application may call the cluster's URLs while it starts, so the rules precede the configuration.
+  const floatingIps =
+    args.floatingIpRules &&
+    declareRemoteCommand(
+      `${name}-floating-ips`,
+      { script: `${sudo}${INSTALL_FLOATING_IP_RULES}`, stdin: args.floatingIpRules },
+      args.machine,
+      { ...opts, dependsOn: ready },
+    );
+  const prerequisites = [secrets, bootstrap, release, volume, floatingIps].filter((each) => each !== undefined);
   const pushConfig = (others: pulumi.Resource[]): pulumi.Resource => {
     const dependsOn = [...prerequisites, ...others];
     const push = declareRemoteCommand(

@@ -6,6 +6,7 @@ import { getDatabaseEngine, databasePortsOf } from "../tiers/database/engines";
 import { METRICS_PORT, HAPROXY_PEERS_PORT } from "./haproxy";
 import { RELAY_VXLAN_PORT } from "./relay";
 import { planVipAddressPairs } from "./addressPairs";
+import { listServedIpv4Vips } from "./servedVips";
 import type {
   AppServer,
   DatabaseServer,
@@ -46,6 +47,8 @@ export interface FirewallRule {
   port?: number;
   /** The allowed sources, as networks or single addresses. An empty list allows any source. */
   from: string[];
+  /** The allowed destination addresses. Only nftables enforces them. If absent, all of the server's addresses. */
+  to?: string[];
   /**
    * The firewall zone that contains the addresses in `from`, if any. The cloud rule can then name that zone's security
    * group instead of each address.
@@ -76,6 +79,8 @@ export interface Firewall {
   cloudFlows: ByFirewallZone<FirewallRule[]>;
   /** The CIDR of the internal network, whose packets the load balancers forward and masquerade. */
   masquerade: string;
+  /** The VIPs that application servers reach through the internal VIP, although their default route leads elsewhere. */
+  vipsBypassingGateway?: string[];
   /**
    * The database ports that only certain local users may connect to. Set for database engines whose nodes trust every
    * connection from another node's address.
@@ -119,6 +124,10 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
         : []),
       ...(database ? databasePortsOf(database) : []).map((port) => databaseFrontendRule(port, spec.internal.cidr)),
       ...spec.stores.map(({ name }) => tcp(getStoreDefinition(name).port, internal, `${name} frontend`)),
+      ...servicePorts(spec, "ipv4").map((port) => ({
+        ...tcp(port, internal, "services on the VIPs"),
+        to: listServedIpv4Vips(spec),
+      })),
       ...(spec.acmeCertificates ? [tcp(ACME_SHARE_PORT, balancers, "ACME certificates between load balancers")] : []),
       tcp(METRICS_PORT, internal, "Prometheus exporter"),
       ping,
@@ -154,7 +163,14 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   const gateway: FirewallRule = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
   const reserved = database && planRestrictedPorts(database);
   const cloudFlows = { ...flows, "lb-internal": [gateway] };
-  return { masquerade: spec.internal.cidr, flows, cloudFlows, ...(reserved && { reserved }) };
+  return {
+    masquerade: spec.internal.cidr,
+    // A load balancer replies directly on the internal network, so a router would see only half of each connection.
+    ...(spec.internal.gateway !== undefined && { vipsBypassingGateway: listServedIpv4Vips(spec) }),
+    flows,
+    cloudFlows,
+    ...(reserved && { reserved }),
+  };
 
   function storeFlows(name: string): FirewallRule[] {
     const { title, port, peerPorts } = getStoreDefinition(name);

@@ -205,6 +205,7 @@ export function createPlan(spec: Spec): Plan {
   const storage = planStorage(spec, apps);
   const servers = { balancers, databases, stores, storage, apps: [...planUnmanagedBackends(spec), ...apps] };
   const database = existing ? undefined : planDatabase(spec, databases, witness);
+  const firewall = planFirewall(spec, servers, database);
   return {
     customer: spec.customer,
     clusterName: spec.clusterName,
@@ -238,7 +239,7 @@ export function createPlan(spec: Spec): Plan {
         relay: planConnectionRelay(node, balancers, haproxy),
         networks: planMonitoredNetworks(spec, node, balancers),
         externalPairs: planVipAddressPairs(spec),
-        internalPairs: [spec.internal.vip, ...(spec.internal.gateway === undefined ? ALL_UNICAST_RANGES : [])],
+        internalPairs: [spec.internal.vip, ...(firewall.vipsBypassingGateway ?? ALL_UNICAST_RANGES)],
       };
     }),
     databases: databases.toReversed().map((node, index) => ({ ...node, isBootstrapNode: index === 0 })),
@@ -251,7 +252,7 @@ export function createPlan(spec: Spec): Plan {
     ...(storage && { storage }),
     ...(spec.nfsExport !== undefined && { nfsExport: spec.nfsExport }),
     appServers: planAppServers(apps.toReversed(), database),
-    firewall: planFirewall(spec, servers, database),
+    firewall,
   };
 }
 

@@ -10,6 +10,8 @@ export interface InterfaceStanza {
   address: string;
   prefixLength: number;
   gateway?: string;
+  /** Routes besides the default one, in the syntax of ip-route(8). */
+  routes?: string[];
 }
 
 /** A load balancer's static addresses. They never include a VIP, because only keepalived manages those. */
@@ -36,12 +38,14 @@ export function loadBalancerInterfaceStanzas(plan: Plan, node: PlannedLoadBalanc
 
 /** The interface settings of a server behind the load balancers: IPv4 only. */
 export function internalServerInterfaceStanzas(plan: Plan, node: Server): InterfaceStanza[] {
+  const vips = node.role === "app-server" ? plan.firewall.vipsBypassingGateway : undefined;
   return [
     {
       device: node.internalInterface,
       address: node.internal,
       prefixLength: parsePrefixLength(plan.internal.cidr),
       gateway: internalGatewayOf(plan),
+      ...(vips && { routes: vips.map((vip) => `${vip} via ${plan.internal.vip} dev ${node.internalInterface}`) }),
     },
   ];
 }
@@ -85,12 +89,12 @@ export function renderInterfaceStanzas(stanzas: readonly InterfaceStanza[]): str
 }
 
 function renderInterfaceStanza(
-  { device, address, prefixLength: length, gateway }: InterfaceStanza,
+  { device, address, prefixLength: length, gateway, routes = [] }: InterfaceStanza,
   dns: string,
 ): string {
   return `iface ${device} ${address.includes(":") ? "inet6" : "inet"} static
     address ${address}/${length}
-${gateway === undefined ? "" : `    gateway ${gateway}\n`}${dns}`;
+${gateway === undefined ? "" : `    gateway ${gateway}\n`}${routes.map((route) => `    up ip route replace ${route}\n`).join("")}${dns}`;
 }
 
 /** Renders the addresses for network.sh, which applies them to a running server without taking an interface down. */

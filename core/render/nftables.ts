@@ -1,3 +1,4 @@
+import type { FloatingIps } from "../config/spec";
 import { ACCESS_LOG_PORT } from "../plan/accessLog";
 import { type FirewallRule, type RestrictedPorts, SSH_PORT } from "../plan/firewall";
 import { DRAIN_ANNOUNCEMENT_PORT, RELAY_VXLAN_PORT } from "../plan/relay";
@@ -27,6 +28,28 @@ export interface NftablesOptions {
   gateway?: GatewaySettings;
   redirects?: readonly PortRedirect[];
   reserved?: RestrictedPorts;
+  /** Whether connections to a VIP's floating IP go straight to the VIP; see {@link renderFloatingIpRules}. */
+  translatesFloatingIps?: boolean;
+}
+
+/** The rules for the VIPs' floating IPs. No bundle contains them, because Neutron allocates the addresses too late. */
+export const FLOATING_IP_RULES_FILE = "/etc/ha-cluster-floating-ips.nft";
+
+/** nft accepts a missing file only if its name has a wildcard. */
+const FLOATING_IP_CHAIN = `    chain floating_ips {
+        type nat hook output priority -100;
+        include "${FLOATING_IP_RULES_FILE}*"
+    }
+`;
+
+/**
+ * Renders {@link FLOATING_IP_RULES_FILE}, which makes the cluster's URLs work on clouds without hairpin NAT. The client
+ * translates the address, because a load balancer's NAT state would not survive a handover.
+ */
+export function renderFloatingIpRules(floatingIpsByVip: FloatingIps): string {
+  return Object.entries(floatingIpsByVip)
+    .map(([vip, floatingIp]) => `ip daddr ${floatingIp} dnat ip to ${vip}\n`)
+    .join("");
 }
 
 /**
@@ -35,7 +58,7 @@ export interface NftablesOptions {
  */
 export function renderNftables(
   inputs: readonly InputRules[],
-  { gateway, redirects, reserved }: NftablesOptions = {},
+  { gateway, redirects, reserved, translatesFloatingIps }: NftablesOptions = {},
 ): string {
   return `#!/usr/sbin/nft -f
 table inet ha_cluster
@@ -50,7 +73,7 @@ ${gateway ? DROP_ROUTED_VRRP_RULES : ""}        ct state established,related acc
 ${gateway ? ACCEPT_OPEN_SSH_SESSIONS : ""}        iifname "lo" accept
 ${SET_CONNTRACK_TIMEOUTS}        icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
 ${inputs.flatMap(({ device, flows }) => flows.map((flow) => `        ${renderInputRule(flow, device)}\n`)).join("")}${gateway ? DROP_UNKNOWN_VRRP_SENDER_RULE : ""}    }
-${renderOutputChain(reserved)}${redirects ? renderRedirectChains(redirects) : ""}${gateway ? renderGatewayChains(gateway) : ""}}
+${renderOutputChain(reserved)}${translatesFloatingIps ? FLOATING_IP_CHAIN : ""}${redirects ? renderRedirectChains(redirects) : ""}${gateway ? renderGatewayChains(gateway) : ""}}
 `;
 }
 
@@ -170,15 +193,19 @@ function renderInputRule(flow: FirewallRule, device?: string): string {
   return [
     ...(device === undefined ? [] : [`iifname "${device}"`]),
     renderSourceMatch(flow),
+    ...(flow.to ? [renderAddressMatch(flow, "daddr", flow.to)] : []),
     ...renderProtocolMatch(flow),
     `accept comment "${flow.why}"`,
   ].join(" ");
 }
 
-function renderSourceMatch({ family, from }: FirewallRule): string {
-  if (from.length === 0) return `meta nfproto ${family}`;
-  const addresses = from.length === 1 ? from[0] : `{ ${from.join(", ")} }`;
-  return `${family === "ipv4" ? "ip" : "ip6"} saddr ${addresses}`;
+function renderSourceMatch(flow: FirewallRule): string {
+  return flow.from.length === 0 ? `meta nfproto ${flow.family}` : renderAddressMatch(flow, "saddr", flow.from);
+}
+
+function renderAddressMatch({ family }: FirewallRule, field: "saddr" | "daddr", addresses: string[]): string {
+  const set = addresses.length === 1 ? addresses[0] : `{ ${addresses.join(", ")} }`;
+  return `${family === "ipv4" ? "ip" : "ip6"} ${field} ${set}`;
 }
 
 function renderProtocolMatch(flow: FirewallRule): string[] {

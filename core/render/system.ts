@@ -37,6 +37,8 @@ export function renderSystemFiles(
 ): ConfigFile[] {
   const isBalancer = node.role === "load-balancer";
   const stanzas = isBalancer ? loadBalancerInterfaceStanzas(plan, node) : internalServerInterfaceStanzas(plan, node);
+  const routes = stanzas.flatMap((each) => each.routes ?? []);
+  const translatesFloatingIps = node.role === "app-server" && plan.external.routed !== undefined;
   const { nameservers } = plan;
   const { flows } = plan.firewall;
   const inputs = isBalancer
@@ -50,9 +52,10 @@ export function renderSystemFiles(
     file("/etc/network/interfaces", renderInterfaces(stanzas, nameservers)),
     ...(nameservers.length > 0 ? [file("/etc/resolv.conf", renderNameServers(nameservers))] : []),
     file("/etc/ha-cluster/addresses", renderInterfaceAddressList(stanzas)),
+    ...(routes.length > 0 ? [file("/etc/ha-cluster/routes", `${routes.join("\n")}\n`)] : []),
     ...(plan.internal.gateway === undefined ? [] : [file(INTERNAL_GATEWAY_FILE, `${plan.internal.gateway}\n`)]),
     file("/etc/sysctl.d/50-ha-cluster.conf", sysctls),
-    file("/etc/nftables.conf", renderNftables(inputs, firewall)),
+    file("/etc/nftables.conf", renderNftables(inputs, { ...firewall, translatesFloatingIps })),
     CONNTRACK_DROP_IN,
     ...renderOperatorSshKeyFiles(plan),
     SSHD_LIMITS_FILE,

@@ -72,6 +72,12 @@ describe("a running cluster on IPv4", () => {
     assert.equal((await requestFromLabHost(`http://${VIPS.www.ipv4}/healthz`)).status, 200);
   });
 
+  test("an application server reaches the cluster's own URL, as an ordinary client", async () => {
+    const command = `curl --fail --silent --max-time 10 --header 'X-Real-IP: 192.0.2.1' http://${VIPS.www.ipv4}/`;
+    const { client } = JSON.parse(await lab.sshOrThrow("test-app-dc1-1", command)) as { client: { realIp: string } };
+    assert.equal(client.realIp, "198.51.100.159");
+  });
+
   test("a row written through one datacenter is read through another", async () => {
     await cluster.writeAndReadAcrossDatacenters("e2e");
   });

@@ -48,6 +48,14 @@ describe("a new user's routed cluster, in a project with only the member role", 
     }
   });
 
+  test("an application server reaches the floating IP without hairpin NAT", async () => {
+    const server = `${name}-app-dc1-1`;
+    const body = await lab.sshOrThrow(server, `curl --fail --silent --max-time 10 ${outputs.urls[0]!}`);
+    // A request that went through the router would come from a translated address.
+    const { client } = JSON.parse(body) as { client: { realIp: string } };
+    assert.ok((await lab.sshOrThrow(server, "ip -o -4 address")).includes(` ${client.realIp}/`), client.realIp);
+  });
+
   test("`verify` reports nothing, and a second `up` changes nothing", async () => {
     await project.runCli("verify");
     await stack.up(["--expect-no-changes"]);

@@ -3,6 +3,7 @@ import type { Problem } from "../../config/problems";
 import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../../config/spec";
 import { ipRangeContains } from "../addressPairs";
 import { ALL_UNICAST_RANGES, type Plan, type PlannedLoadBalancer } from "../plan";
+import { listServedIpv4Vips } from "../servedVips";
 import type { VrrpInstance } from "../vrrp";
 import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
 import { hasCloud } from "../../base/machineSources";
@@ -20,7 +21,8 @@ const HOST_PREFIX_LENGTH: Record<IpFamily, number> = { ipv4: 32, ipv6: 128 };
 
 /** Checks that the load balancers' ports stay within Neutron's limit on allowed address pairs. */
 function* checkAddressPairQuota({ external, vips }: Spec, { source, loadBalancers: [node] }: Plan): Iterable<Problem> {
-  const [maxPairs, pairs] = [external.maxAddressPairs ?? DEFAULT_MAX_ADDRESS_PAIRS, node?.externalPairs.length ?? 0];
+  const maxPairs = external.maxAddressPairs ?? DEFAULT_MAX_ADDRESS_PAIRS;
+  const pairs = node ? Math.max(node.externalPairs.length, external.routed ? node.internalPairs.length : 0) : 0;
   if (!hasCloud({ source }) || pairs <= maxPairs) return;
   yield {
     path: "vips",
@@ -61,13 +63,12 @@ export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
     vrrpInstanceName: "INTERN",
     prefixLength: HOST_PREFIX_LENGTH.ipv4,
   };
-  const forwardedRanges =
-    spec.internal.gateway === undefined
-      ? ALL_UNICAST_RANGES.map((address) => ({ path: "internal.cidr", address }))
-      : [];
+  const replySources = (spec.internal.gateway === undefined ? ALL_UNICAST_RANGES : listServedIpv4Vips(spec)).map(
+    (address) => ({ path: "internal.cidr", address }),
+  );
   yield* checkEachLoadBalancer(planned, function* (node) {
     yield* checkAddressPairs("external", node.externalPairs, externalVips, spec.external.vipRanges);
-    yield* checkAddressPairs("internal", node.internalPairs, [internalVip, ...forwardedRanges]);
+    yield* checkAddressPairs("internal", node.internalPairs, [internalVip, ...replySources]);
     yield* checkVrrpInstanceAddresses(node, [...externalVips, internalVip]);
   });
 }

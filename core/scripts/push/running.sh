@@ -14,6 +14,7 @@ list_unapplied_files() {
 
 list_unapplied_network_files() {
     ! is_managed_file "$ADDRESSES" || { are_addresses_set && ! has_competing_network_manager; } || echo "$ADDRESSES"
+    ! is_managed_file "$ROUTES" || are_routes_set || echo "$ROUTES"
     ! is_managed_file "$SYSCTL" || are_sysctls_set || echo "$SYSCTL"
     ! is_managed_file "$FIREWALL" || is_firewall_loaded || echo "$FIREWALL"
 }
@@ -29,6 +30,14 @@ are_addresses_set() {
             ip $family route show default dev "$interface" | grep -qF "via $gateway " || return 1
         fi
     done <"$ADDRESSES"
+}
+
+are_routes_set() {
+    local route
+    [ ! -e "$ROUTES" ] || while read -r route; do
+        # shellcheck disable=SC2086 # a route has several words
+        [ -n "$(ip route show $route)" ] || return 1
+    done <"$ROUTES"
 }
 
 are_sysctls_set() {

@@ -6,12 +6,14 @@
 set -eu
 
 ADDRESSES=/etc/ha-cluster/addresses # this server's static addresses, as lines "INTERFACE ADDRESS/LENGTH GATEWAY|-"
+ROUTES=/etc/ha-cluster/routes       # its routes besides the default ones, as lines "ADDRESS via GATEWAY dev INTERFACE"
 FIREWALL=/etc/nftables.conf
 SYSCTL=/etc/sysctl.d/50-ha-cluster.conf
 
 apply_network_config() {
     select_boot_network_manager
     if file_changed $ADDRESSES; then apply_addresses; fi
+    if file_changed $ADDRESSES || file_changed $ROUTES; then apply_routes; fi
     if file_changed $SYSCTL && [ -e $SYSCTL ]; then
         check_ipv6_gateways
         # Kernel settings that were removed from the sysctl file keep their values until the next boot.
@@ -54,6 +56,11 @@ apply_addresses() {
     set_addresses
     wait_for_ipv6_addresses
     log "addresses: $(wc -l <$ADDRESSES) set, $(wc -l <"$INCOMING/gone-addresses") removed"
+}
+
+apply_routes() {
+    files_list_removed_lines $ROUTES | sed 's/^/route del /' | ip -force -batch - 2>/dev/null || :
+    [ ! -e $ROUTES ] || sed 's/^/route replace /' $ROUTES | ip -batch -
 }
 
 wait_for_ipv6_addresses() {

@@ -95,6 +95,14 @@ describe("a WordPress site with MyISAM tables moves onto docs/examples/Pulumi.wo
     });
   }
 
+  test("WordPress's loopback request succeeds", async () => {
+    // The lab has no DNS.
+    for (const name of ["test-wordpress-dc1-1", "test-wordpress-dc2-1"])
+      await lab.sshOrThrow(name, `echo '${VIPS.www.ipv4} ${HOST}' >>/etc/hosts`);
+    const { status, description } = await editor.testLoopbackRequests();
+    assert.equal(status, "good", description);
+  });
+
   test("/healthz now answers 404, and all application servers stay in rotation", async () => {
     assert.equal((await browser("ipv4").request("/healthz")).status, 404);
     const showStat = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat'";

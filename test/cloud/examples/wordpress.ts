@@ -24,9 +24,10 @@ const PACKAGES = [
   "libjs-underscore",
 ];
 
-/** Keeps WordPress from sending HTTP requests, such as update checks. */
+/** Keeps WordPress from sending HTTP requests to other sites, such as update checks. */
 const BLOCK_HTTP_REQUESTS = `$GLOBALS['wp_filter']['pre_http_request'][10][] =
-    ['function' => fn () => new WP_Error('blocked', 'Blocked by the test'), 'accepted_args' => 0];`;
+    ['function' => fn ($response, $args, $url) => parse_url($url, PHP_URL_HOST) === '${HOST}'
+        ? $response : new WP_Error('blocked', 'Blocked by the test'), 'accepted_args' => 3];`;
 
 /** Writes the example's wp-config.php into a release. Every response then has `version` in its X-Release header. */
 export function writeWpConfig(release: string, version: number): void {
@@ -148,6 +149,13 @@ export class WordPressBrowser extends Browser {
     assert.equal(status, 201, body);
     const media = JSON.parse(body) as { source_url: string; media_details: { sizes?: object } };
     return { path: new URL(media.source_url).pathname, sizes: Object.keys(media.media_details.sizes ?? {}) };
+  }
+
+  /** Runs the loopback test of Tools > Site Health. */
+  async testLoopbackRequests(): Promise<{ status: string; description: string }> {
+    const nonce = await this.page(REST_NONCE_PATH);
+    const result = await this.page(`/wp-json/wp-site-health/v1/tests/loopback-requests?_wpnonce=${nonce}`);
+    return JSON.parse(result) as { status: string; description: string };
   }
 
   async postTitles(): Promise<string[]> {

@@ -76,6 +76,10 @@ test("the same run has every load balancer probe the VIP's floating IP", () => {
   }
 });
 
+test("the same run lets application servers reach the VIP at its floating IP", () => {
+  assert.equal(inputsOf("app-dc2-1-floating-ips")["stdin"], `ip daddr ${VIP.ipv4} dnat ip to 192.0.2.21\n`);
+});
+
 test("both networks get port security, even if the provider's network has it disabled", () => {
   const networks = state.filter(({ type }) => type.endsWith(":Network"));
   assert.deepEqual(

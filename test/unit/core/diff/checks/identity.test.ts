@@ -240,7 +240,7 @@ describe("internal.gateway", () => {
       const files = renderServerFiles(plan, node, SAMPLES);
       const text = files.map((each) => each.text).join("");
       if (node.role === "load-balancer") {
-        assert.deepEqual(node.internalPairs, [vip]);
+        assert.deepEqual(node.internalPairs, [vip, "192.0.2.21"]);
         assert.doesNotMatch(text, / masquerade$/m);
       } else assert.equal(filesOf({ files }).addresses[0]!.gateway, gateway);
       if (node.role === "app-server") assert.ok(text.includes(`tickle-connections.pl ${vip}\n`));

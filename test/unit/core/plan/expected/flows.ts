@@ -73,6 +73,10 @@ function expectedTrafficByZone(
       tcp("database.port", spec.database.port, internal),
       ...(spec.database.readPort === undefined ? [] : [tcp("database.readPort", spec.database.readPort, internal)]),
       ...spec.stores.map(({ name }) => tcp(`stores.${name}`, getStoreDefinition(name).port, internal)),
+      ...spec.services
+        .filter((service) => spec.vips.some(({ name, ipv4 }) => ipv4 !== undefined && service.vips.includes(name)))
+        .flatMap((service) => (service.kind === "tcp" ? [service.port] : [service.http, service.https?.port]))
+        .flatMap((port) => (port === undefined ? [] : [tcp("services", port, internal)])),
       tcp("loadBalancers", METRICS_PORT, internal),
       ping,
     ],
