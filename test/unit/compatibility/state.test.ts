@@ -40,6 +40,12 @@ function previewChange(changes: Config, state = releasedState(), env = {}): Prom
   return runProgram(sandbox, { ...DUAL_STACK, ...RELEASED_LIMIT, ...changes }, { state, env, preview: true });
 }
 
+/** Follows the changelog: a stack with real data and no backups or alerts has to say so. */
+function withUpgradeSteps(config: Config): Config {
+  if ("machines" in config) return config;
+  return { backup: "none", ...config, monitoring: { alerts: "none", ...(config["monitoring"] as Config) } };
+}
+
 function isRefusal(error: unknown): boolean {
   return error instanceof Error && "__pulumiRunError" in error;
 }
@@ -48,7 +54,7 @@ describe("a new cluster has the released URNs, cloud names, state properties, pa
   for (const [name, config] of Object.entries(STACKS))
     test(name, async () => {
       // Before it takes over existing hosts, `up` must read their configuration over SSH.
-      const state = await runProgram(sandbox, config, { preview: "machines" in config });
+      const state = await runProgram(sandbox, withUpgradeSteps(config), { preview: "machines" in config });
       assertStillHas(name, listStoredValues(state));
     });
 });
@@ -63,7 +69,7 @@ describe("a released state is read as a finished deployment that keeps all its r
   ] as const)
     test(`${name}, written by ${release}`, async () => {
       const state = releasedState(release, name);
-      const next = await runProgram(sandbox, STACKS[name], { state, env: OVERWRITE });
+      const next = await runProgram(sandbox, withUpgradeSteps(STACKS[name]), { state, env: OVERWRITE });
       const urns = next.map(({ urn }) => urn);
       assert.deepEqual(
         state.map(({ urn }) => urn).filter((urn) => !urns.includes(urn)),
