@@ -31,7 +31,6 @@ describe("a new user's routed cluster, in a project with only the member role", 
     StackFile.read(configFile)
       .set("external.ipv6", { subnetPool: "public-ipv6" })
       .set("monitoring", { alerts: { email: receivers.settings.email } })
-      .set("mayDestroy", name)
       .write(configFile);
     // Unlike `Stack.up`, this runs the preview, in which Neutron's addresses are still unknown.
     const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--stack", name, "--config-file", configFile]);
@@ -58,6 +57,8 @@ describe("a new user's routed cluster, in a project with only the member role", 
 
   test("`verify` reports nothing, and a second `up` changes nothing", async () => {
     await project.runCli("verify");
+    // For destroy.test.ts. The permission lasts until the next `up`, so this run must be the last.
+    StackFile.read(configFile).set("mayDestroy", name).write(configFile);
     await stack.up(["--expect-no-changes"]);
   });
 
