@@ -84,7 +84,7 @@ export function assertStateMatchesCloud(deployment: ExportedDeployment, cloud: C
   // have been deleted by hand.
   if (lost.length === all.length && lost.filter(({ urn }) => !deleted.has(urn)).length > 3)
     throw new WrongCloudError(
-      `none of the ${all.length} resources in the Pulumi state exist in this cloud. Check OS_CLOUD, the region and the project. If they are correct and everything was deleted, empty the state with: pulumi destroy`,
+      `none of the ${all.length} resources in the Pulumi state exist in this cloud. Check OS_CLOUD, the region and the project. If they are correct and everything was deleted, empty the state with: pulumi state unprotect --all && pulumi destroy`,
     );
 }
 
