@@ -196,7 +196,7 @@ test("releasing a host restores its original files and packages, apart from the 
     const left = await machine.run("/opt/ha-cluster/leave.sh");
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
-    await machine.output("rm -r /srv/app*");
+    await machine.output("rm -rf /srv/app*");
   }
   await assertHostsRestored();
   assert.equal(await inspectExistingSite(), before);

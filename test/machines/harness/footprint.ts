@@ -8,6 +8,7 @@ const IGNORED_PATHS = [
   ...["/var/cache/debconf", "/var/cache/ldconfig", "/var/lib/dpkg/*-old", "/var/lib/ucf/*.[0-9]", "/etc/*-"],
   // Records of removed packages.
   ...["/var/lib/apt/extended_states", "/var/lib/php/modules/*/disabled_by_maint"],
+  "/var/lib/apache2/module/disabled_by_*",
   ...["/archive", "/opt/ha-cluster"],
 ];
 
