@@ -4,8 +4,8 @@ import {
   scopeNodesToDatabase,
   runBackupCommand,
   requireNodeWithRole,
-  STORAGE_BACKUP_NAME,
 } from "../../operations/backup/nodes";
+import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy";
 import type { RecoveryTarget } from "../../operations/backup/pointInTime";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../operations/backup/restore";
 import {
@@ -26,6 +26,7 @@ interface RestoreOptions extends StackSelection {
   from?: string;
   at?: string;
   database?: string;
+  allDatabases?: boolean;
   asCopy?: boolean;
   skipTestRestore?: boolean;
   discard?: boolean;
@@ -37,17 +38,18 @@ export const subcommand: Subcommand<RestoreOptions> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        "Replace a database or store with a backup. A physical backup replaces all databases, unless you give --database or --as-copy. The current data is backed up first, and is put back if the restore fails. Applications are locked out until the backup is loaded and verified. A backup of the shared storage replaces the files in all shared folders, while applications keep running.",
+        "Replace a database or store with a backup. A physical backup contains all databases, so if there are several, give --database, --all-databases or --as-copy. The current data is backed up first, and is put back if the restore fails. Applications are locked out until the backup is loaded and verified. A backup of the shared storage replaces the files in all shared folders, while applications keep running.",
       )
       .option("--from <id>", "the backup to restore, from `ha-cluster backup list`; it may be another cluster's")
       .option(
         "--at <time>",
-        "restore the data as it was just before this time, such as '2026-12-27 14:05:00 UTC', which needs `backup.logDays`. `latest` restores the newest data in the repository, and needs --from if that holds several clusters' data. With --from, uses that backup's cluster and database",
+        "restore the data as it was just before this time, such as '2026-12-27 14:05:00 UTC'. `latest` restores the newest data in the repository, and needs --from if that holds several clusters' data. With --from, uses that backup's cluster and database",
       )
       .option(
         "--database <name>",
-        `the only database to restore from a physical backup or with --at, or the database for --reopen (default: all databases of a physical backup, otherwise ${APP_DATABASE_NAME})`,
+        `the only database to restore from a physical backup or with --at, or the database for --reopen (default for a dump: ${APP_DATABASE_NAME})`,
       )
+      .option("--all-databases", "restore every database and account of a physical backup")
       .option(
         "--as-copy",
         "keep the current data, and restore to database NAME_ID, or to keys, indices or a folder named restored-ID…",
@@ -72,6 +74,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
         options.from,
         options.at,
         options.database,
+        options.allDatabases && "--all-databases",
         options.asCopy && "--as-copy",
         options.reopen && "--reopen",
       ],
@@ -79,12 +82,14 @@ export const subcommand: Subcommand<RestoreOptions> = {
   },
 };
 
-function validateRestoreOptions({ from, at, database, asCopy, discard, reopen }: RestoreOptions): void {
+function validateRestoreOptions({ from, at, database, allDatabases, asCopy, discard, reopen }: RestoreOptions): void {
   const hasSource = (from ?? at) !== undefined;
   if (!hasSource && !reopen)
     throw new UsageError("give --from ID or --at TIME|latest. List the backups with: ha-cluster backup list");
   if (reopen && (hasSource || asCopy || discard))
     throw new UsageError("--reopen cannot be used with --from, --at, --as-copy or --discard");
+  if (allDatabases && (database !== undefined || asCopy || reopen))
+    throw new UsageError("--all-databases cannot be used with --database, --as-copy or --reopen");
   if (asCopy && discard) throw new UsageError("--as-copy keeps the current data, so it cannot be used with --discard");
   if (database !== undefined && !/^\w+$/.test(database))
     throw new UsageError(`--database ${database}: a database name has only letters, digits and underscores`);

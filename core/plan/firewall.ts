@@ -18,6 +18,8 @@ import type {
 } from "./servers";
 import { getStoreDefinition } from "../tiers/store/stores";
 import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
+import { BACKUP_PROXY_PORT } from "../tiers/backup/proxy";
+import { isStoreBackedUp } from "../tiers/store/backup";
 import { STORAGE_PORTS } from "../tiers/storage/storage";
 import { MONITORING_PORTS, needsNodeExporters } from "../tiers/monitoring/monitoring";
 
@@ -204,7 +206,20 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
       tcp(status.port, balancers, status.why),
       tcp(status.port, databases, "a node asks the others before it restarts"),
       ...nodes.map(({ port, protocol, why }) => ({ ...tcp(port, databases, why), protocol })),
+      ...(spec.backup ? backupProxyFlows() : []),
       ping,
+    ];
+  }
+
+  function backupProxyFlows(): FirewallRule[] {
+    const rule = (clients: { internal: string }[], fromZone: "storage" | `store-${string}`, name: string) =>
+      tcp(BACKUP_PROXY_PORT, { from: clients.map((node) => node.internal).sort(), fromZone }, `backups of ${name}`);
+    const serversOf = (name: string) => servers.stores.filter(({ store }) => store === name);
+    return [
+      ...spec.stores
+        .filter(({ name, settings }) => isStoreBackedUp(getStoreDefinition(name), settings))
+        .map(({ name }) => rule(serversOf(name), `store-${name}`, name)),
+      ...(servers.storage?.backup ? [rule(servers.storage.servers, "storage", "the shared storage")] : []),
     ];
   }
 }

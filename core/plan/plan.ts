@@ -347,7 +347,8 @@ function planStorage(spec: Spec, apps: readonly AppServer[]): StoragePlan | unde
       name: serversNamed,
       clients: apps.filter(({ group }) => group === name).map(({ internal }) => internal),
     }));
-  return { vip: computeStorageVip(spec), servers: servers.toReversed(), exports, backup: storage.backup };
+  const backup = spec.backup !== undefined && storage.backup !== false;
+  return { vip: computeStorageVip(spec), servers: servers.toReversed(), exports, backup };
 }
 
 function planCloudAppServers(spec: Spec): AppServer[] {

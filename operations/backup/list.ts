@@ -1,6 +1,7 @@
 import { formatColumns } from "../../core/base/columns";
 import { readShellConstant } from "../../core/base/shell";
-import { type BackupNodes, STORAGE_BACKUP_NAME } from "./nodes";
+import { type BackupNodes } from "./nodes";
+import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { STORES } from "../../core/tiers/store/stores";
 
@@ -19,7 +20,7 @@ export interface ResticSnapshot {
   why: string;
   /** The database that was backed up. Not meaningful for physical backups and transaction log segments. */
   database: string;
-  /** Set for a physical backup, which contains all databases. */
+  /** Set for a physical backup, which contains all databases, unless it is only the base of a log. */
   isPhysical?: true;
   tags: Partial<Record<string, string>>;
 }
@@ -79,7 +80,7 @@ export function parseResticSnapshots(json: string): ResticSnapshot[] {
         data,
         why,
         database,
-        ...(paths.includes(`/${PHYSICAL_FILE}`) && { isPhysical: true as const }),
+        ...(paths.includes(`/${PHYSICAL_FILE}`) && why !== "base" && { isPhysical: true as const }),
         tags,
       };
     })

@@ -9,12 +9,10 @@ import {
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
 import { sortUnique } from "../../core/base/sortUnique";
 import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/files";
+import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { filesOf, ServerFiles } from "../../core/state/ServerFiles";
-
-/** The backup commands treat the shared storage as a data store with this name. */
-export const STORAGE_BACKUP_NAME = "storage";
 
 /** A database, store or storage server on which backup.sh can be run. */
 export interface BackupNode {

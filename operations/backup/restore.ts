@@ -8,8 +8,8 @@ import {
   chooseScratchNode,
   requireNodeWithRole,
   describeBackupFailure,
-  STORAGE_BACKUP_NAME,
 } from "./nodes";
+import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy";
 
 /** The exit code of `backup.sh replace` when it fails before changing any data. */
 const EXIT_DATA_UNCHANGED = 3;

@@ -232,4 +232,4 @@ const formatSourceArguments = ({ id, replay }: PhysicalRestoreSource): string =>
 
 /** Never says `--at latest`, because the failed restore may itself have extended the log. */
 const formatRestoreCommand = ({ id, replay }: PhysicalRestoreSource): string =>
-  `ha-cluster restore --from ${id}${replay ? ` --at ${new Date(getRecoveryTime(replay.chain, replay.time) * 1000).toISOString().slice(0, 19)}Z` : ""}`;
+  `ha-cluster restore --from ${id}${replay ? ` --at ${new Date(getRecoveryTime(replay.chain, replay.time) * 1000).toISOString().slice(0, 19)}Z` : ""} --all-databases`;

@@ -1,3 +1,4 @@
+import { sortUnique } from "../../core/base/sortUnique";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { findLatestData, requireOnlyDataSet } from "./findLatestData";
 import {
@@ -9,7 +10,7 @@ import {
   listBackups,
   parseBackups,
 } from "./list";
-import { type BackupNodes, scopeNodesToDatabase } from "./nodes";
+import { type BackupNodes, runBackupCommand, scopeNodesToDatabase } from "./nodes";
 import {
   createPointInTimeBackup,
   getRecoveryTime,
@@ -27,6 +28,7 @@ export interface RestoreSelection {
   /** The value of `--at`. */
   time?: RecoveryTarget | undefined;
   database?: string;
+  allDatabases?: boolean;
   asCopy?: boolean;
 }
 
@@ -42,7 +44,7 @@ type RestoreSource = BackupSnapshot & PhysicalRestoreSource;
 export async function selectRestoreSource(
   nodes: BackupNodes,
   engine: string,
-  { from, time, database, asCopy = false }: RestoreSelection,
+  { from, time, database, allDatabases = false, asCopy = false }: RestoreSelection,
   log: (text: string) => void,
 ): Promise<RestoreSource> {
   if (time === "latest") await uploadLatestLogs(nodes, log);
@@ -55,20 +57,27 @@ export async function selectRestoreSource(
     throw new RestoreSelectionError(
       `--database cannot be used with --from ${named.id}, because that backup belongs to one database`,
     );
-  const needsDump = isDumpNamed || asCopy || database !== undefined;
+  const needsDump = (isDumpNamed && !allDatabases) || asCopy || database !== undefined;
   const databaseName = database ?? named?.database ?? APP_DATABASE_NAME;
   const scoped = scopeNodesToDatabase(databaseName, nodes);
   const findNewBackup = async (id: string) => findBackupById(id, await listBackups(nodes), engine);
-  const useBackup = async (backup: BackupSnapshot): Promise<RestoreSource> =>
-    backup.isPhysical && needsDump ? findNewBackup(await extractDatabaseDump(scoped, backup, log)) : backup;
-  const useLog = async (chain: TransactionLogChain, target: RecoveryTarget): Promise<RestoreSource> =>
-    needsDump || !chain.isPhysical
-      ? findNewBackup(await createPointInTimeBackup(scoped, target, chain, log))
-      : {
-          ...(await findNewBackup(chain.base)),
-          time: new Date(getRecoveryTime(chain, target) * 1000),
-          replay: { chain, time: target },
-        };
+  const checkScope = async (isPhysical = false): Promise<void> => {
+    if (allDatabases && !isPhysical)
+      throw new RestoreSelectionError(
+        "--all-databases needs a physical backup, but this data is backed up as dumps. Restore one database at a time",
+      );
+    if (isPhysical && !needsDump && !allDatabases) await requireSingleDatabase(nodes);
+  };
+  const useBackup = async (backup: BackupSnapshot): Promise<RestoreSource> => {
+    await checkScope(backup.isPhysical);
+    return backup.isPhysical && needsDump ? findNewBackup(await extractDatabaseDump(scoped, backup, log)) : backup;
+  };
+  const useLog = async (chain: TransactionLogChain, target: RecoveryTarget): Promise<RestoreSource> => {
+    await checkScope(chain.isPhysical);
+    if (needsDump || !chain.isPhysical) return findNewBackup(await createPointInTimeBackup(scoped, target, chain, log));
+    const recoveredAt = new Date(getRecoveryTime(chain, target) * 1000);
+    return { ...(await findNewBackup(chain.base)), time: recoveredAt, replay: { chain, time: target } };
+  };
 
   if (time === undefined) {
     const source = await useBackup(named!);
@@ -91,4 +100,14 @@ export async function selectRestoreSource(
   if (isStoreNamed)
     throw new Error(`${named.engine} does not support point-in-time recovery. Use --from without --at.`);
   return useLog(await requireLogChainForTime(nodes, time, named?.data, log), time);
+}
+
+/** Refuses to rewind databases that the operator may not have in mind. Every node is asked, because some may be down. */
+async function requireSingleDatabase({ reachable }: BackupNodes): Promise<void> {
+  const outputs = await Promise.all(reachable.map((node) => runBackupCommand(node, "physical databases all")));
+  const names = sortUnique(outputs.join(" ").match(/\S+/g) ?? []);
+  if (names.length > 1)
+    throw new RestoreSelectionError(
+      `a physical restore rewinds every database, and this cluster has several: ${names.join(", ")}. Choose one with --database NAME, or add --all-databases`,
+    );
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { createPointInTimeBackup, listLogChains } from "../../operations/backup/pointInTime";
-import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
-import { waitForNextSecond } from "../support/nextSecond";
+import { listLogChains } from "../../operations/backup/pointInTime";
+import { runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
+import { assertDroppedTableIsRestored } from "./backups/assertDroppedTableIsRestored";
 import { registerBasicBackupTests } from "./backups/basicSuite";
 import { BackupSite } from "./backups/backupSite";
 import { assertDone } from "./harness/databases";
@@ -20,22 +20,28 @@ after(() => site.close());
 
 registerBasicBackupTests(() => backupSite);
 
-test("point-in-time recovery restores an additional database to the second before an accidental DELETE", async () => {
+test("between an upgrade and `patch`, backups continue without mariadb-backup and without a binary log", async () => {
+  const node = requireNodeWithRole("taker", await backupSite.nodes());
+  const server = backupSite.machine(node);
+  await server.output("printf 'METHOD=physical\\nLOG_DAYS=7\\n' >>/etc/ha-cluster/backup && mv /usr/bin/mariadb-backup /root");
+  const output = await runBackupCommand(node, "now").finally(() => server.output("mv /root/mariadb-backup /usr/bin"));
+  assert.match(output, /: taken on .* of SQL of app/);
+  assert.match(await runBackupCommand(node, "look"), /^newest [1-9]/m);
+  assert.match(await runBackupCommand(node, "now"), /: taken on .* of data files of all databases/);
+  assert.doesNotMatch(await runBackupCommand(node, "look"), /^(log|trouble|failed|gap-since) /m);
+});
+
+test("by default, a dropped table is restored to the second before, with exact FLOAT values", async () => {
   backupSite.configureUsers(["blog"], { author: { writes: ["blog"] } });
-  await backupSite.configureBackup({ logDays: 1 });
-  // Pushing to the backup node is enough, because users replicate to the others. The long tests cover a full rollout.
+  await backupSite.configureDefaultBackup();
+  backupSite.cluster.otherKeys = { ...backupSite.cluster.otherKeys, stores: { redis: {} } };
   const backupNode = backupSite.machine(requireNodeWithRole("taker", await backupSite.nodes()));
-  assertDone(await backupSite.push([backupSite.cluster.servers.indexOf(backupNode)]));
+  assertDone(await backupSite.push());
+  assert.equal(await backupNode.output("systemctl is-active ha-cluster-restic-proxy.socket"), "active");
   await backupSite.waitUntilServing();
   assert.equal(await backupSite.runScheduledBackups(), "");
-  const write = async (statements: string) => assert.equal(await backupSite.queryAs("author", "blog", statements), "");
-  await write("CREATE TABLE posts (id INT PRIMARY KEY); INSERT INTO posts VALUES (1), (2)");
-  const second = await waitForNextSecond();
-  await write("DELETE FROM posts");
-  assert.match(await backupSite.queryAs("author", "app", "SELECT 1"), /denied/);
-  const nodes = scopeNodesToDatabase("blog", await backupSite.nodes());
-  const id = await createPointInTimeBackup(nodes, second, undefined, () => undefined);
-  assert.match(await runBackupCommand(requireNodeWithRole("taker", nodes), `try ${id}`), /^ +2 rows +\w+ +posts$/m);
+  await assertDroppedTableIsRestored(backupSite);
+  const nodes = await backupSite.nodes();
   // This tells a gap from a log that the node has yet to upload.
   const chainEnd = `chain-end ${(await listLogChains(nodes)).at(-1)!.until}`;
   const taker = requireNodeWithRole("taker", await backupSite.nodes());

@@ -3,39 +3,44 @@ import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
 import { file } from "../../core/base/file";
 import { createPlan } from "../../core/plan/plan";
-import { renderMountedFoldersFile } from "../../core/tiers/backup/mountedFolders";
-import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../core/tiers/backup/files";
+import { renderStorageSecretFiles, renderStorageServerFiles } from "../../core/tiers/storage/render/files";
 import { listBackups, selectLatestBackups } from "../../operations/backup/list";
 import { queryBackupNodes } from "../../operations/backup/nodes";
 import { restoreFromBackup } from "../../operations/backup/restore";
 import { dualStack, specOf } from "../support/specs";
 import { parseBackupId } from "./backups/backupSite";
+import { bootBackupProxy, installFiles } from "./backups/bootBackupProxy";
 import { readScripts } from "./harness/bundles";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
-/* Backs up and restores the shared storage with restic. A tmpfs stands in for the DRBD device. */
+/* Backs up and restores the shared storage through a backup proxy. A tmpfs stands in for the DRBD device. */
 
-const BACKUP = {
-  path: "/mnt",
-  appendOnly: false,
-  hour: 3,
-  everyHours: 24,
-  keepDays: 30,
-  logDays: 0,
-  method: "dump" as const,
-};
-const CONFIG_FILES = renderBackupConfigFiles({ backup: BACKUP, engine: "storage", name: "acme" });
+const SECRETS = { password: "the password of the repository", privateKey: "" };
+const PLAN = createPlan(
+  specOf(
+    dualStack({
+      backup: { path: "/mnt", password: SECRETS.password },
+      storage: { size: 1 },
+      appServers: { app: { runtime: "python", port: 8080, shared: ["uploads", "var/new"] } },
+    }),
+  ),
+);
+const DATA_NODE = PLAN.storage!.servers.find(({ volume }) => volume)!;
+const CONFIG_FILES = renderStorageServerFiles(PLAN, DATA_NODE).filter(({ path }) => /backup|folders/.test(path));
 const SCRIPT = "/opt/ha-cluster/backup.sh";
 const EXPORT = "/srv/storage/shared/app";
 
 let site: Site;
 let server: Machine;
+let proxy: Machine;
 let id: string;
 let original: string;
 
-const install = ({ path, mode, text }: Record<"path" | "mode" | "text", string>) =>
-  server.run(`install -D -m ${mode} /dev/null ${path} && cat >${path}`, text);
+const runRestic = (args: string) => proxy.output(`RESTIC_PASSWORD='${SECRETS.password}' restic -q --no-cache -r /mnt ${args}`);
+/** Sends a request to the backup proxy with the storage server's own key. */
+const askProxy = (request: string, input = "") =>
+  server.run(`. /opt/ha-cluster/common.sh; . /opt/ha-cluster/backup-repository.sh; repository_run_restic 60 '${request}'`, input);
 const runAsApp = async (script: string) =>
   assert.equal((await server.run(`cd ${EXPORT} && runuser -u www-data -- sh -e`, script)).text, "");
 const mountEmptyVolume = (size = "32m") =>
@@ -102,25 +107,24 @@ async function forceUnmount(): Promise<void> {
 before(async () => {
   site = Site.open({ image: "debian-12" });
   server = await site.boot("storage", ["internal"]);
-  const app = { runtime: "python", port: 8080, shared: ["uploads", "var/new"] };
-  const plan = createPlan(specOf(dualStack({ storage: { size: 1 }, appServers: { app } })));
+  proxy = await bootBackupProxy(site, PLAN, SECRETS);
+  await proxy.output("mount -t tmpfs repository /mnt");
+  await runRestic("init");
   const pausableTar = `#!/bin/sh
 while [ -e "/run/pause$1" ]; do sleep 0.1; done
 if [ -e "/run/fail$1" ] && mkdir /tmp/failed-once 2>/dev/null; then /usr/bin/tar "$@"; exit 2; fi
 exec /usr/bin/tar "$@"
 `;
-  for (const each of [
+  await installFiles(server, [
     ...CONFIG_FILES,
-    ...renderBackupSecretFiles(BACKUP, { password: "the password of the repository", privateKey: "" }),
-    renderMountedFoldersFile(plan.storage!.exports, plan.appServers),
+    ...renderStorageSecretFiles(PLAN, DATA_NODE, "", SECRETS),
     ...Object.entries(readScripts("storage")).map(([name, text]) => ({
       ...file(`/opt/ha-cluster/${name}`, text),
       mode: "0755",
     })),
     { ...file("/usr/sbin/tar", pausableTar), mode: "0755" },
-  ])
-    await install(each);
-  await server.output("mkdir -p /srv/storage && mount -t tmpfs repository /mnt");
+  ]);
+  await server.output(`mkdir -p /srv/storage && ip addr add ${DATA_NODE.internal}/26 dev eth0`);
   await mountEmptyVolume();
   await runAsApp(`cd uploads; mkdir 2026 empty; head -c 3M /dev/urandom >2026/photo; echo a >'-a b\nä'; echo b >private
     chmod 600 private; ln private hard-link; ln -s ../missing link; chmod 555 2026`);
@@ -146,6 +150,43 @@ test("a restore gives identical files, keeps mounted folders and concurrent uplo
   assert.equal(await server.output(`ls ${EXPORT}/var/new`), "concurrent");
   await server.output(`${SCRIPT} beside ${parseBackupId(output)}`);
   assert.equal(await describeFiles(`/srv/storage/restored-${parseBackupId(output)}/app`), changed);
+});
+
+test("a storage server cannot list, read, forge or remove a database backup", async () => {
+  const tags = "ha-cluster,why=schedule,engine=galera,data=db";
+  await runRestic(`backup --stdin --stdin-filename physical --tag ${tags} </etc/passwd`);
+  const listAll = async () => JSON.parse(await runRestic("snapshots --json")) as { short_id: string; paths: string[] }[];
+  const before = await listAll();
+  const secret = before.find(({ paths }) => paths.includes("/physical"))!.short_id;
+  const listed = (await askProxy("--no-lock snapshots --json --tag ha-cluster")).stdout;
+  assert.deepEqual([listed.includes(id), listed.includes(secret)], [true, false]);
+  const save = `backup --stdin --stdin-filename storage.tar --host ${PLAN.database!.name} --force --tag`;
+  for (const request of [
+    "--no-lock snapshots --json",
+    `--no-lock dump ${secret} /physical`,
+    `--no-lock dump ${secret} /`,
+    `--no-lock dump ${secret} /storage.tar/../physical`,
+    "--no-lock cat masterkey",
+    "unlock\ncat masterkey",
+    "unlock --remove-all",
+    `forget ${secret}`,
+    "forget --quiet --prune --tag ha-cluster,engine=galera,data=db --group-by paths --keep-within 0d",
+    `${save} ${tags}`,
+    "id",
+  ])
+    assert.match((await askProxy(request)).text, /^The backup proxy on \S+ refused the request/, request);
+  assert.notEqual((await askProxy(`${save} ${tags.replace("galera", "storage")}`, "a dump without its end")).code, 0);
+  assert.deepEqual(await listAll(), before);
+  assert.equal(await server.output(`grep -rlF '${SECRETS.password}' /etc || :`), "");
+});
+
+test("backups go through another database server if the first is down", async () => {
+  const [, first, second] = PLAN.database!.nodes.map(({ address }) => address);
+  const move = (from: string, to: string) => proxy.output(`ip addr del ${from}/26 dev eth0 && ip addr add ${to}/26 dev eth0`);
+  await move(first!, second!);
+  const listed = await server.run(`${SCRIPT} list`).finally(() => move(second!, first!));
+  await server.output("ip neighbor flush all");
+  assert.ok(listed.stdout.includes(id), listed.text);
 });
 
 test("a rollback removes the files of the failed restore, and keeps concurrent uploads", async () => {

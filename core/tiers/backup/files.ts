@@ -84,42 +84,38 @@ ${renderSystemdSandbox()}`,
   ),
 ];
 
-/**
- * Renders a server's backup settings and units.
- *
- * @param options.engine the database engine or the store's name
- * @param options.name the cluster's name
- * @param createsRepository whether this server creates the repository if it is missing
- */
-export function renderBackupConfigFiles(
-  { backup, engine, name }: { backup?: Backup; engine: string; name: string },
-  createsRepository = true,
-): ConfigFile[] {
+/** Renders a database server's backup settings and units. `name` is the cluster's name. */
+export function renderBackupConfigFiles(cluster: { backup?: Backup; engine: string; name: string }): ConfigFile[] {
+  const { backup, engine, name } = cluster;
   if (!backup) return [];
-  const { ssh, s3, testEveryDays } = backup;
-  const optionalSettings = Object.entries({
+  const { ssh, s3 } = backup;
+  const s3Settings = Object.entries({
     S3_URL: s3?.url,
     S3_KEY: s3 && BACKUP_S3_KEY_FILE,
     S3_REGION: s3?.region,
     S3_PRIVATE_CA: s3?.caCertificate && "yes",
-    TEST_DAYS: testEveryDays,
   }).flatMap(([key, value]) => (value === undefined ? [] : `${key}=${value}\n`));
   const facts = `ENGINE=${engine}
 CLUSTER=${name}
 ${ssh ? `HOST=${ssh.host}\nPORT=${ssh.port}\nUSER=${ssh.user}\nKEY=${BACKUP_KEY_FILE}\n` : ""}FOLDER=${backup.path}
-APPEND_ONLY=${String(backup.appendOnly)}
 PLACE=${destinationFingerprint(backup)}
-HOUR=${backup.hour}
-EVERY_HOURS=${backup.everyHours}
-KEEP_DAYS=${backup.keepDays}
-${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${backup.method === "physical" ? "METHOD=physical\n" : ""}${createsRepository ? "" : "MAKES=no\n"}`;
+${renderScheduleSettings(backup)}${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${backup.method === "physical" ? "METHOD=physical\n" : ""}`;
   return [
-    file(BACKUP_SETTINGS_FILE, facts + optionalSettings.join("")),
+    file(BACKUP_SETTINGS_FILE, facts + s3Settings.join("")),
     ...(ssh ? [file(`${BACKUP_SETTINGS_FILE}-host-key`, `backup ${ssh.hostKey}\n`)] : []),
     ...(s3?.caCertificate ? [file(`${BACKUP_SETTINGS_FILE}-ca.pem`, s3.caCertificate)] : []),
     ...BACKUP_UNITS,
     ...(backup.logDays > 0 ? LOG_WATCH_UNITS : []),
   ];
+}
+
+/** Renders the settings that say when backups are taken, tested and removed. */
+export function renderScheduleSettings({ appendOnly, hour, everyHours, keepDays, testEveryDays }: Backup): string {
+  return `APPEND_ONLY=${String(appendOnly)}
+HOUR=${hour}
+EVERY_HOURS=${everyHours}
+KEEP_DAYS=${keepDays}
+${testEveryDays === undefined ? "" : `TEST_DAYS=${testEveryDays}\n`}`;
 }
 
 export function renderBackupSecretFiles(backup: Backup, { password, privateKey, s3 }: BackupSecrets): ConfigFile[] {

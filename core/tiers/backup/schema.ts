@@ -88,11 +88,10 @@ export const backupSchema = z
         "Set `true` if the backup host runs rclone instead of SFTP, so that [servers cannot delete backups](backups.md#backups-that-an-intruder-cannot-delete)",
     }),
     method: patternStringSchema(/^(dump|physical)$/, "a backup method (`physical` or `dump`)", "physical")
-      .default("dump")
+      .default("physical")
       .register(docs, {
         limits: "`physical` or `dump`",
-        description:
-          "[How the SQL databases are backed up](backups.md#choose-a-method). `physical` is recommended, because it is faster and restores the data exactly",
+        description: "[How the SQL databases are backed up](backups.md#choose-a-method)",
       }),
     hour: wholeNumber("an hour of the day, UTC", 0, 23, 3)
       .default(3)
@@ -101,7 +100,7 @@ export const backupSchema = z
       description: "Hours between backups, counted from `hour`",
       limits: "only 1, 2, 3, 4, 6, 8, 12 or 24",
     }),
-    testEveryDays: wholeNumber("a number of days", 0, 365, 7).default(0).register(docs, {
+    testEveryDays: wholeNumber("a number of days", 0, 365, 7).default(7).register(docs, {
       description: "Days between [scheduled test restores](backups.md#test-a-backup). 0 turns them off",
     }),
     keepDays: wholeNumber("a number of days", 1, 3650, DEFAULT_KEEP_DAYS)
@@ -111,7 +110,7 @@ export const backupSchema = z
         default: `\`${DEFAULT_KEEP_DAYS}\``,
         limits: "not with `appendOnly`",
       }),
-    logDays: wholeNumber("a number of days", 0, 14, 7).default(0).register(docs, {
+    logDays: wholeNumber("a number of days", 0, 14, 7).default(7).register(docs, {
       description:
         "The number of days for which [point-in-time recovery](backups.md#point-in-time-recovery) is possible. 0 turns off log archiving",
     }),
@@ -160,8 +159,7 @@ export const BACKUP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "backup.appendOnly": DESTINATION_CHANGE_EFFECT,
   "backup.method": {
     effect: "reload",
-    details:
-      "No database restarts, and existing backups can still be restored. With Galera, `physical` installs mariadb-backup, so run `ha-cluster patch` first",
+    details: "No database restarts, and existing backups can still be restored",
   },
   "backup.hour": { effect: "reload", details: "" },
   "backup.everyHours": { effect: "reload", details: "" },

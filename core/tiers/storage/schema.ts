@@ -67,9 +67,11 @@ export const storageSchema = z
         description: "The Cinder availability zone, optionally per datacenter",
         default: "the datacenter's `availabilityZone`",
       }),
-    backup: booleanSchema()
-      .default(false)
-      .register(docs, { description: "Whether the shared folders are backed up", limits: "needs `backup`" }),
+    backup: booleanSchema().optional().register(docs, {
+      description: "Whether the shared folders are backed up",
+      default: "`true` with `backup`",
+      limits: "needs `backup`",
+    }),
   })
   .register(fieldDescriptions, { what: "a map that describes the shared storage", example: "{ size: 50 }" })
   .optional();
@@ -107,6 +109,6 @@ export const STORAGE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "storage.volumeZone": VOLUME_SETTING_EFFECT,
   "storage.backup": defineStackKeyEffect(
     "reload",
-    "Each data node tests the backup destination. Turning backups off does not delete existing backups",
+    "Turning backups off does not delete existing backups",
   ),
 };

@@ -62,7 +62,7 @@ export interface StorageSpec {
   volumeZone?: Record<string, string>;
   /** On dedicated hosts, the path of each data node's disk, by datacenter. */
   disk?: Record<string, string>;
-  backup: boolean;
+  backup?: boolean;
 }
 
 /** The disk of a data node that is a dedicated host. */

@@ -1,20 +1,20 @@
 import type { StackKeyEffect } from "../../base/effect";
 import { docs, booleanSchema } from "../../base/fields";
 
-/**
- * The `backup` setting of a data store that has a `backup-NAME.sh` script; see backup-store.sh. It is off by default,
- * because it lets the store's servers read the database backups.
- */
+/** The `backup` setting of a data store that has a `backup-NAME.sh` script; see backup-store.sh. */
 export const STORE_BACKUP_SCHEMA_FIELDS = {
-  backup: booleanSchema()
-    .default(false)
-    .register(docs, { description: "Whether the store is [backed up](backups.md#stores)", limits: "needs `backup`" }),
+  backup: booleanSchema().optional().register(docs, {
+    description: "Whether the store is [backed up](backups.md#stores)",
+    default: "`true` with `backup`, unless the store is a cache",
+    limits: "needs `backup`",
+  }),
 };
 
 export const STORE_BACKUP_CHANGE_EFFECTS: Record<keyof typeof STORE_BACKUP_SCHEMA_FIELDS, StackKeyEffect> = {
-  backup: {
-    effect: "reload",
-    details:
-      "The data store's first server tests the backup destination, and `pulumi up` fails if that server cannot back up. Turning backups off does not delete existing backups",
-  },
+  backup: { effect: "reload", details: "Turning backups off does not delete existing backups" },
 };
+
+/** Whether a cluster with backups includes this store in them. */
+export function isStoreBackedUp(store: { settingSchemas: object }, settings: Record<string, unknown>): boolean {
+  return "backup" in store.settingSchemas && (settings["backup"] ?? settings["cache"] !== true) === true;
+}

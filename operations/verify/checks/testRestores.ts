@@ -15,6 +15,9 @@ interface TestRestoreRecord {
   succeededAt: number;
   failedAt: number;
   error: string;
+  /** When a test last only read the backup, because the disk lacked `missingMib` for a scratch instance. */
+  readAt: number;
+  missingMib: number;
 }
 
 /** Returns the time of the last successful test restore of each database and store, or null if there was none. */
@@ -30,11 +33,16 @@ export function getLastTestRestores(inspectedServers: readonly InspectedServer[]
 /** Reports a failure of the latest test restore, and scheduled test restores that are overdue. */
 export function checkTestRestores(inspectedServers: readonly InspectedServer[]): Finding[] {
   return mergeTestRestoreRecords(inspectedServers).flatMap(
-    ({ name, server, succeededAt, failedAt, error }): Finding[] => {
+    ({ name, server, succeededAt, failedAt, error, readAt, missingMib }): Finding[] => {
       const base = { check: "backups", where: server.machine.name, what: `test restore of ${name}` } as const;
       if (failedAt > succeededAt) {
         const hint = "fix the cause, then run ha-cluster backup now and ha-cluster backup check";
         return [{ ...base, severity: "drift", expected: "succeeded", found: error, hint }];
+      }
+      if (readAt > succeededAt) {
+        const found = "the backup was only read, because the disk is too small for a second copy of the data";
+        const hint = `add ${missingMib} MiB of disk space, then run ha-cluster backup check`;
+        return [{ ...base, severity: "warning", expected: "restored", found, hint }];
       }
       const intervalDays = Number(server.facts.backup.get("test-days") ?? Infinity);
       const days = (server.facts.clock.now - succeededAt) / DAY_SECONDS;
@@ -59,7 +67,8 @@ function mergeTestRestoreRecords(inspectedServers: readonly InspectedServer[]): 
   for (const record of inspectedServers.flatMap(parseTestRestoreRecords)) {
     const known = merged.get(record.name) ?? record;
     const succeededAt = Math.max(record.succeededAt, known.succeededAt);
-    merged.set(record.name, { ...(record.failedAt > known.failedAt ? record : known), succeededAt });
+    const { readAt, missingMib } = record.readAt > known.readAt ? record : known;
+    merged.set(record.name, { ...(record.failedAt > known.failedAt ? record : known), succeededAt, readAt, missingMib });
   }
   return [...merged.values()];
 }
@@ -72,6 +81,15 @@ function parseTestRestoreRecords(server: InspectedServer): TestRestoreRecord[] {
     .map(([key, seconds]) => {
       const name = key.replace("tested", findStoreOfServer(machine)?.title ?? machine.role).replace("-", " ");
       const [failedAt, ...error] = (facts.backup.get(key.replace("tested", "test-failed")) ?? "0").split(" ");
-      return { name, server, succeededAt: Number(seconds), failedAt: Number(failedAt), error: error.join(" ") };
+      const [readAt = 0, missingMib = 0] = facts.backup.get(key.replace("tested", "test-read"))?.split(" ") ?? [];
+      return {
+        name,
+        server,
+        succeededAt: Number(seconds),
+        failedAt: Number(failedAt),
+        error: error.join(" "),
+        readAt: Number(readAt),
+        missingMib: Number(missingMib),
+      };
     });
 }

@@ -46,8 +46,8 @@ describe("backups of a running cluster", () => {
     await ensureDeployed(stackFile().set("stores", { redis: REDIS }), folder.path);
     stack = await openTestStack(
       stackFile()
-        .set("backup", { ...backupHost.keys, logDays: 1 })
-        .set("stores", { redis: { ...REDIS, backup: true } })
+        .set("backup", { ...backupHost.keys, method: "dump" })
+        .set("stores", { redis: REDIS })
         .set("database.databases", ["blog"])
         .set("database.users", { author: { writes: ["blog"] } }),
       folder.path,
@@ -183,10 +183,13 @@ describe("backups of a running cluster", () => {
 
   test("a physical restore requires confirmation, and replaces all databases on every server", async (t) => {
     assert.equal(await row("after-the-physical-backup", "PUT"), 201);
-    const unconfirmed = await runCli("restore", stack, "--from", physicalId);
+    const unscoped = await runCli("restore", stack, "--from", physicalId, "--yes");
+    assert.equal(unscoped.code, 2);
+    assert.match(unscoped.stderr, /several: app, blog/);
+    const unconfirmed = await runCli("restore", stack, "--from", physicalId, "--all-databases");
     assert.match(unconfirmed.stdout, /ALL databases and database accounts/);
     assert.deepEqual([unconfirmed.code, await row("after-the-physical-backup")], [1, 200]);
-    t.diagnostic(await haCluster("restore", "--from", physicalId, "--yes"));
+    t.diagnostic(await haCluster("restore", "--from", physicalId, "--all-databases", "--yes"));
     await until(
       "the application to read the restored row",
       () => row("before-the-backup"),

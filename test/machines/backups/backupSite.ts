@@ -24,8 +24,11 @@ const ALL_SERVERS = [0, 1, 2];
 
 export const LOG_CHAIN_FILE = "/var/lib/ha-cluster/backup/chain";
 
-/** The last release whose log chains ended at each restart. */
-const EARLIER_RELEASE = "65dddb98";
+/** The `backup` settings for tests of dumps, which turn off all other work. */
+export const DUMPS_ONLY = { method: "dump", logDays: 0, testEveryDays: 0 };
+
+/** The commits of earlier releases. */
+const EARLIER_RELEASES = { "chains-end-at-restart": "65dddb98", "0.3.0": "4de125c0" };
 
 /** A database cluster together with its backup host. */
 export class BackupSite extends BackupHostFixture {
@@ -64,8 +67,13 @@ export class BackupSite extends BackupHostFixture {
     return this.cluster.servers.slice(0, this.cluster.plan.database!.nodes.length);
   }
 
-  /** Writes `backup` into the stack file; nothing is pushed. */
-  async configureBackup(keys: object = {}, password = PASSWORD): Promise<void> {
+  /** Like {@link configureDefaultBackup}, but starts from {@link DUMPS_ONLY}. */
+  configureBackup(keys: object = {}, password = PASSWORD): Promise<void> {
+    return this.configureDefaultBackup({ ...DUMPS_ONLY, ...keys }, password);
+  }
+
+  /** Writes `backup` into the stack file, with only a destination and `keys`; nothing is pushed. */
+  async configureDefaultBackup(keys: object = {}, password = PASSWORD): Promise<void> {
     const backup = { ...(await this.backupSettings()), password, ...keys };
     this.cluster.backup = { password, privateKey: backup.privateKey };
     this.cluster.otherKeys = { ...this.otherKeys, backup };
@@ -144,11 +152,17 @@ export class BackupSite extends BackupHostFixture {
     await server.output(`perl -i -lape '$F[2] -= 86400; $_ = "@F"' ${LOG_CHAIN_FILE}`);
   }
 
-  /** Runs the backup.sh of an earlier release. */
-  async runEarlierRelease(node: Pick<BackupNode, "name">, args: string): Promise<string> {
-    const pack = `git archive ${EARLIER_RELEASE} core/scripts/push core/tiers/backup core/tiers/database | base64`;
-    const script = `mkdir -p /opt/earlier && cd /opt/earlier && base64 -d | tar -x --transform 's|.*/||' --wildcards '*.sh' '*.pl' &&
-chmod +x * && ./backup.sh ${args}`;
+  /** Runs the backup.sh of an earlier release, by default with dumps, as it was then. */
+  async runEarlierRelease(
+    release: keyof typeof EARLIER_RELEASES,
+    node: Pick<BackupNode, "name">,
+    args: string,
+    method = "dump",
+  ): Promise<string> {
+    const pack = `git archive ${EARLIER_RELEASES[release]} core/scripts/push core/tiers/backup core/tiers/database | base64`;
+    const script = `mkdir -p /opt/${release} && cd /opt/${release} && base64 -d | tar -x --transform 's|.*/||' --wildcards '*.sh' '*.pl' &&
+sed 's/^METHOD=.*/METHOD=${method}/' ${BACKUP_SETTINGS_FILE} >settings &&
+sed -i "s|^BACKUP_SETTINGS=.*|BACKUP_SETTINGS=$PWD/settings|" backup-repository.sh && chmod +x * && ./backup.sh ${args}`;
     return assertDone(await this.machine(node).run(script, await execOrThrow("sh", ["-c", pack], { cwd: ROOT })))
       .stdout;
   }

@@ -5,7 +5,7 @@ import { after, before, test } from "node:test";
 import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { temporaryFolder } from "../../support/folder";
 import { PASSWORD } from "./backupHost";
-import { BackupSite } from "./backupSite";
+import { BackupSite, DUMPS_ONLY } from "./backupSite";
 import { assertDone, assertRefused } from "../harness/databases";
 import { Site } from "../harness/site";
 
@@ -21,7 +21,7 @@ before(async () => {
   await backupSite.configureBackup();
   assertDone(await backupSite.push());
   const { hour } = await backupSite.backupSettings();
-  backupSite.cluster.otherKeys = { backup: { path: PATH, password: PASSWORD, hour } };
+  backupSite.cluster.otherKeys = { backup: { path: PATH, password: PASSWORD, hour, ...DUMPS_ONLY } };
 });
 after(() => {
   site.close();

@@ -30,7 +30,7 @@ SHOW TABLES; SHOW CREATE TABLE gauges; CHECKSUM TABLE ballast; SHOW DATABASES LI
 SELECT view_definition FROM information_schema.views WHERE table_schema = 'app';
 SELECT name, definer, body, starts, interval_value FROM mysql.event ORDER BY name;`,
     expected: /^gauge\n1234567 1\nTables_in_app\nballast\ndangling\n/,
-    damage: "USE app; UPDATE gauges SET level = 0; DROP EVENT nightly; DROP VIEW dangling; DROP DATABASE undeclared;",
+    damage: "USE app; DROP TABLE gauges; DROP EVENT nightly; DROP VIEW dangling; DROP DATABASE undeclared;",
     rebuildTable: "ALTER TABLE app.ballast ADD extra INT DEFAULT 1, FORCE",
     backupProcess: "mariadb-backup",
     unit: "mariadb",

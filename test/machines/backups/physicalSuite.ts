@@ -49,9 +49,8 @@ export function registerPhysicalBackupSuite(engine: string): void {
       ...node,
       run: (args: string) => node.run(args).finally(() => afterStep?.(args)),
     }));
-    await restorePhysicalBackup({ ...nodes, reachable }, await select(nodes, selection), settings).finally(() =>
-      backupSite.waitForRunningBackups(),
-    );
+    const source = await select(nodes, { ...selection, allDatabases: true });
+    await restorePhysicalBackup({ ...nodes, reachable }, source, settings).finally(() => backupSite.waitForRunningBackups());
     await backupSite.waitUntilServing();
   }
 
@@ -67,7 +66,7 @@ export function registerPhysicalBackupSuite(engine: string): void {
     backupSite = new BackupSite(site, engine);
     backupSite.configureUsers(["blog"], { author: { writes: ["blog"] }, guest: { reads: ["blog"] } });
     await backupSite.bootBackupHost(site);
-    await backupSite.configureBackup({ method: "physical", logDays: 2, keepDays: 1 });
+    await backupSite.configureDefaultBackup();
     const { cluster } = backupSite;
     cluster.balancer = await bootInternalBalancer(site, cluster.planned, cluster.plan.internal.vip, "database");
     await backupSite.bootstrapWithoutTimers();
@@ -81,7 +80,7 @@ export function registerPhysicalBackupSuite(engine: string): void {
     assert.equal(await queryBlog("CREATE TABLE posts (id INT PRIMARY KEY); INSERT INTO posts VALUES (1)"), "");
     original = await runAsAdmin(fixture.describe);
     assert.match(original, fixture.expected);
-    await backupSite.createFakeBackup("expired", await runOnBackupNode("data"), daysAgo(4));
+    await backupSite.createFakeBackup("expired", await runOnBackupNode("data"), daysAgo(40));
     for (let round = 0; round < 2; round++) assert.equal(await backupSite.runScheduledBackups(), "");
     const snapshots = await backupSite.snapshots();
     assert.deepEqual(
@@ -90,6 +89,7 @@ export function registerPhysicalBackupSuite(engine: string): void {
     );
     id = snapshots[0]!.id;
     assert.match(await runOnBackupNode("look"), /^newest [1-9]\d+\nnewest-blog [1-9]\d+\nlog [1-9]/m);
+    assert.match(await runOnBackupNode("look"), /^test-days 7\ntested [1-9]/m);
     assert.match(await runOnBackupNode(`check ${id}`), /the data files are intact/);
   });
 
@@ -107,9 +107,10 @@ export function registerPhysicalBackupSuite(engine: string): void {
     const datasetId = await runOnBackupNode("data");
     // The backup and the first part of the log are from an earlier release.
     await backupSite.machine(await findNode("taker")).output(`rm ${LOG_CHAIN_FILE}`);
-    await backupSite.runEarlierRelease(await findNode("taker"), "due");
+    await backupSite.runEarlierRelease("0.3.0", await findNode("taker"), "due", "physical");
     await addPost(2);
     const time = await waitForNextSecond();
+    await assert.rejects(select(await backupSite.nodes(), { time }), /several: app, blog, undeclared\. Choose one/);
     await runAsAdmin(fixture.damage);
     await restore({ time }, {}, async (step) => {
       // Applications run during the safety backup, and again before the last node has the data.

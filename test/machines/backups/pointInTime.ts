@@ -11,6 +11,7 @@ import { countLostWrites } from "../../support/monitors/writes";
 import { databaseFaults } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { Site } from "../harness/site";
+import { assertDroppedTableIsRestored } from "./assertDroppedTableIsRestored";
 import { REPOSITORY } from "./backupHost";
 import { daysAgo, BackupSite, LOG_CHAIN_FILE, parseBackupId } from "./backupSite";
 import { waitForNextSecond } from "../../support/nextSecond";
@@ -51,11 +52,11 @@ export function registerPointInTimeTests(engine: string): void {
   const { common, lostBy } = databaseFaults(() => backupSite.cluster, "");
 
   test("enabling log archiving and taking the first base backup loses no concurrent write", async (t) => {
-    await backupSite.configureBackup({ logDays: 2 });
+    await backupSite.configureDefaultBackup();
     const lost = await countLostWrites(t, engine, backupSite.cluster.runAsClient, async () => {
       assertDone(await backupSite.push());
       await backupSite.waitUntilServing();
-      await backupSite.runEarlierRelease(await findBackupNode(), "due");
+      await backupSite.runEarlierRelease("chains-end-at-restart", await findBackupNode(), "due");
     });
     assert.equal(lost, 0);
     assert.equal((await listChains()).length, 1);
@@ -65,7 +66,7 @@ export function registerPointInTimeTests(engine: string): void {
   test("the second before an accidental DELETE is restored exactly, from an earlier release's chain and a log that is not uploaded yet", async (t) => {
     const { schema, selectAll } = backupSite.dialect;
     assert.equal(await backupSite.query(schema), "");
-    const dumpId = parseBackupId(await backupSite.runEarlierRelease(await findBackupNode(), "now"));
+    const dumpId = parseBackupId(await backupSite.runEarlierRelease("0.3.0", await findBackupNode(), "now"));
     assert.match(await runBackupCommand(await findBackupNode(), `try ${dumpId}`), /3000 rows .*orders/);
     assert.equal(await backupSite.runScheduledBackups(), "");
     assert.equal((await listChains()).length, 1);
@@ -134,9 +135,9 @@ export function registerPointInTimeTests(engine: string): void {
         ).text,
       )![1]!;
     const ids = [
-      await createFakeLogPart(3.1),
-      await createFakeLogPart(2.9),
-      await backupSite.createFakeBackup("x", data, daysAgo(4)),
+      await createFakeLogPart(8.1),
+      await createFakeLogPart(7.9),
+      await backupSite.createFakeBackup("x", data, daysAgo(9)),
     ];
     const node = await findBackupNode();
     await backupSite.makeBaseBackupDue(backupSite.machine(node));
@@ -149,6 +150,9 @@ export function registerPointInTimeTests(engine: string): void {
       [false, true, true],
     );
   });
+
+  test("a dropped table is restored to the second before, with exact FLOAT values", () =>
+    assertDroppedTableIsRestored(backupSite));
 
   registerLogContinuityTests(engine, () => backupSite);
 
@@ -181,11 +185,11 @@ export function registerPointInTimeTests(engine: string): void {
     assert.equal(await postsAt(await waitForNextSecond()), "1 2 3 4");
   });
 
-  test("removing `logDays` releases the retained log", async () => {
+  test("`logDays: 0` releases the retained log", async () => {
     const server = backupSite.machine(await findBackupNode());
     const listRetained = () => server.output(LOG_FIXTURES[engine]!.listRetained);
     assert.notEqual(await listRetained(), "");
-    await backupSite.configureBackup();
+    await backupSite.configureDefaultBackup({ logDays: 0 });
     assertDone(await backupSite.push([backupSite.cluster.servers.indexOf(server)]));
     assert.equal(await listRetained(), "");
   });

@@ -8,7 +8,7 @@ import { assertDone, assertRefused } from "../harness/databases";
 import type { Machine } from "../harness/machine";
 import { run } from "../harness/shell";
 import { BACKUP_HOST_ADDRESS, PASSWORD } from "./backupHost";
-import type { BackupSite } from "./backupSite";
+import { type BackupSite, DUMPS_ONLY } from "./backupSite";
 
 const ENDPOINT = `https://${BACKUP_HOST_ADDRESS}:8333`;
 const ACCESS_KEY = { accessKeyId: "TESTACCESSKEY", secretAccessKey: "the/secret+key=of$the-tests" };
@@ -45,7 +45,7 @@ export function registerS3Tests(site: () => BackupSite): void {
     const { hour } = await site().backupSettings();
     const s3 = { endpoint: ENDPOINT, bucket: "acme-backups", caCertificate, ...ACCESS_KEY, ...changes };
     site().cluster.backup = { password: PASSWORD, privateKey: "", s3 };
-    site().cluster.otherKeys = { backup: { s3, path: "/production/db", password: PASSWORD, hour } };
+    site().cluster.otherKeys = { backup: { s3, path: "/production/db", password: PASSWORD, hour, ...DUMPS_ONLY } };
   }
 
   test("S3: a push refuses a wrong access key and an untrusted certificate, and otherwise creates the repository", async () => {

@@ -67,7 +67,7 @@ export function registerSingleServerBackupTests(engine: string): void {
     target.cluster.keys = { ...target.cluster.keys, settings };
     await target.bootBackupHost(site);
     await target.authorizeKey(`restrict,command="rclone serve restic --stdio --append-only ${REPOSITORY}"`);
-    await target.configureBackup({ method: "physical", logDays: 1, appendOnly: true });
+    await target.configureDefaultBackup({ appendOnly: true });
     await target.buildSingleServer(site);
     await target.stopTimers();
     await target.useFastKey();
@@ -85,6 +85,17 @@ export function registerSingleServerBackupTests(engine: string): void {
     assert.equal(posts, "1");
     assert.match(output, /log reaches further than this backup.*--at latest/);
   });
+
+  if (engine === "galera")
+    test("a backup on the writer never desyncs it, so the load balancers keep its clients", async () => {
+      const countDesyncs = () => onServer("journalctl -u mariadb | grep -ci 'DONOR/DESYNCED' || :");
+      const before = await countDesyncs();
+      await onServer("mariadb -e \"SET GLOBAL wsrep_mode = ''; BACKUP STAGE START; BACKUP STAGE BLOCK_DDL; BACKUP STAGE END\"");
+      const afterPlainLock = await countDesyncs();
+      assert.notEqual(afterPlainLock, before);
+      await runBackupScript("now");
+      assert.equal(await countDesyncs(), afterPlainLock);
+    });
 
   test("--at latest includes a write from the second of the last upload", async () => {
     const nodes = await target.nodes();

@@ -31,6 +31,18 @@ export function registerTestRestoreTests(site: () => BackupSite): void {
     }
   });
 
+  test("a scheduled test only reads the backup if the disk has no room for a copy", async () => {
+    const server = site().machine(await findBackupNode());
+    const reserveFile = "/run/ha-cluster-reserve/reserve-mib";
+    // The mount keeps the reserve's watcher from rewriting the file.
+    await server.output(`df -BM --output=avail /var/lib | tr -cd 0-9 >/run/reserve && mount --bind /run/reserve ${reserveFile}`);
+    const { status, hasSucceeded } = await runTimer(7).finally(() => server.output(`umount ${reserveFile}`));
+    assert.equal(hasSucceeded, false);
+    assert.match(status, /^test-read \d{10} [1-9]\d*$/m);
+    assert.doesNotMatch(status, /^test-failed/m);
+    await server.output(`rm $(dirname ${RESULT_FILE})/test-read-app`);
+  });
+
   test("a failed test restore is reported until `check` succeeds", async () => {
     const node = await findBackupNode();
     // A unit with the name of the scratch instance keeps that instance from starting.

@@ -13,7 +13,7 @@ import {
 import { temporaryFolder } from "../../support/folder";
 import { SAMPLES } from "../../support/samples";
 import { PASSWORD } from "../backups/backupHost";
-import { BackupSite, parseBackupId } from "../backups/backupSite";
+import { BackupSite, DUMPS_ONLY, parseBackupId } from "../backups/backupSite";
 import { assertDone } from "../harness/databases";
 import { findImage, POSTGRESQL_VERSION } from "../harness/image";
 import { runSyncOrThrow } from "../harness/shell";
@@ -42,7 +42,7 @@ export class ImportSite extends BackupSite {
     const server = this.cluster.servers[0]!;
     await server.output("mount -t tmpfs repository /mnt");
     this.cluster.backup = { password: PASSWORD, privateKey: "" };
-    this.cluster.otherKeys = { backup: { path: "/mnt", password: PASSWORD } };
+    this.cluster.otherKeys = { backup: { path: "/mnt", password: PASSWORD, ...DUMPS_ONLY } };
     assertDone(await this.push([0]));
     const output = await server.output("/opt/ha-cluster/backup.sh now");
     return { id: parseBackupId(output), output };

@@ -14,8 +14,9 @@ import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
 import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { assertDone, assertRefused } from "../harness/databases";
 import { ALL_SERVERS, type StoreServers } from "../harness/stores";
-import { assertBackupLeaksNoSecret, BackupHostFixture, PASSWORD, REPOSITORY } from "../backups/backupHost";
+import { BackupHostFixture, PASSWORD, REPOSITORY } from "../backups/backupHost";
 import { daysAgo, parseBackupId } from "../backups/backupSite";
+import { bootBackupProxy } from "../backups/bootBackupProxy";
 
 /** The store-specific test data and expectations. */
 interface StoreTestData {
@@ -100,17 +101,14 @@ export function registerStoreBackupTests(
     }
   }
 
-  test("enabling store backups restarts nothing, refuses a wrong host key, and leaves creating the repository to the databases", async () => {
+  test("a destination turns the store's backups on, and restarts nothing", async () => {
     await Promise.all([backupFixture.bootBackupHost(store().site), store().waitForWriter().then(insertData)]);
     originalData = await readAllData();
     const pids = () =>
       runOnAllServers(`systemctl show -p MainPID ${getStoreDefinition(store().name).daemons[0]!.unit}`);
     const [before, backup] = [await pids(), (store().backup = await backupFixture.backupSettings())];
-    store().keys = { ...store().keys, backup: true };
-    store().otherKeys = { backup: { ...backup, hostKey: await backupFixture.backupHost.output("cat /root/key.pub") } };
-    await store().pushSecrets(0);
-    assertRefused(await store().push(0), /Host key verification failed/);
-    store().otherKeys = { backup: { ...backup, logDays: 3, testEveryDays: 7 } };
+    store().otherKeys = { backup };
+    await bootBackupProxy(store().site, store().planned, backup);
     await pushAll();
     assert.deepEqual(await pids(), before);
     assertDone(await backupFixture.restic("init"));
@@ -153,8 +151,11 @@ export function registerStoreBackupTests(
     assert.equal(await readAllData(), originalData);
   });
 
-  test("taking a backup leaks no secret", async () =>
-    assertBackupLeaksNoSecret(machine(requireNodeWithRole("taker", await nodes()))));
+  test("the store's servers have neither the repository's password nor the backup host's key", async () => {
+    const { privateKey } = await backupFixture.backupSettings();
+    const find = `grep -rlF -e "${PASSWORD}" -e '${privateKey.split("\n")[3]!}' /etc /var/lib/ha-cluster || :`;
+    assert.deepEqual(await runOnAllServers(find), ["", "", ""]);
+  });
 
   test("a restore backs up the current data and restores all of the backup", async (t) => {
     await modifyData();
@@ -255,7 +256,7 @@ export function registerStoreBackupTests(
     test("expired backups are removed once no other process is using the repository", async () => {
       const found = await nodes();
       const [file] = /^\/.*/m.exec((await backupFixture.restic(`ls ${id}`)).stdout)!;
-      const tags = `ha-cluster,why=schedule,data=${await runBackupCommand(requireNodeWithRole("taker", found), "data")}`;
+      const tags = `ha-cluster,engine=${store().name},why=schedule,data=${await runBackupCommand(requireNodeWithRole("taker", found), "data")}`;
       assertDone(
         await backupFixture.restic(
           `backup --stdin --stdin-filename ${file} --tag ${tags} --time '${daysAgo(40)}'`,

@@ -4,7 +4,7 @@
 # A log chain is a base backup of the whole server, followed by the server's transaction log in numbered parts. Each
 # node has its own log, so a chain stays on the node that started it, through restarts and changes of role. A new backup
 # node starts its own chain, and the previous one keeps uploading until the two overlap.
-# With `backup.method: physical`, the base backup is an ordinary physical backup.
+# The base backup is a physical backup. With `backup.method: dump`, it is tagged so that it expires with the log.
 #
 # logs-ENGINE.sh defines these hooks, as functions named ENGINE_HOOK:
 #   log_to_dump_size_ratio prints the temporary disk usage of the log after a restore, as a multiple of the dump size
@@ -15,14 +15,13 @@
 #   release_logs           undoes retain_logs
 #   log_kib_since POSITION prints the size of the log from there on
 #   has_log                whether the server writes a log that can be replayed
-#   stream_base_backup     prints a base backup
 #   flush_transaction_log  prints "TIME POSITION FINGERPRINT": the log up to POSITION has every commit from before TIME
 #   log_continues POSITION FINGERPRINT
 #                          whether this is still the same log, and not one that a full copy or a rewind has replaced
 #   has_transaction_logs FROM TO
 #                          whether all log files between these positions still exist
 #   archive_logs FROM TO   prints those files as a tar archive
-#   restore_base_backup    restores the base backup on standard input into SCRATCH
+#   restore_base_backup    restores the file /base of release 0.3.0 or earlier from standard input into SCRATCH
 #   replay_logs TIME       replays SCRATCH/logs up to the Unix time TIME, and leaves the scratch instance running.
 #                          "TIME+" replays the whole log, which reaches at least that far
 set -eu
@@ -36,16 +35,22 @@ LOG_HOLD_FILE=/run/ha-cluster-log-hold         # "PID POSITION": the log that a 
 TAKEOVER_CHECKS_FILE=/run/ha-cluster-takeover # one byte for each minute as the backup node without a chain
 LOG_OVERDUE_SECONDS=630 # the backup timer has missed an upload, usually because its service is still running
 LOG_BACKLOG_KIB=262144  # this much log is uploaded without waiting for the backup timer
+LOG_LOW_DISK_KIB=32768  # the same, while low disk space has the log purged every minute
 LOG_REPEAT_KIB=131072   # up to this size, a part includes its predecessors
 BASE_ATTEMPTS_FILE=$STATE/backup/bases # counts base backup attempts (a byte each) until a second log part is uploaded
 
 logs_are_archived() { [ -n "$(backup_setting LOG_DAYS)" ]; }
 
+# After an upgrade of ha-cluster, MariaDB has no binary log until its next restart.
+logs_can_be_archived() { logs_are_archived && call_backup_hook has_log; }
+
+is_log_disk_low() { [ "$(restore_free_disk_kib)" -lt $((RESERVED_DISK_KIB * 4)) ]; }
+
 logs_disk_usage_per_dump_size() { if logs_are_archived; then call_backup_hook log_to_dump_size_ratio; else echo 0; fi; }
 
 # logs_purge_if_disk_low: deletes transaction logs when disk space is low. All database nodes log the same writes, so
 # their disks would fill up at the same time.
-logs_purge_if_disk_low() { ! logs_are_archived || [ "$(restore_free_disk_kib)" -ge $((RESERVED_DISK_KIB * 4)) ] || call_backup_hook purge_logs || :; }
+logs_purge_if_disk_low() { ! logs_are_archived || ! is_log_disk_low || call_backup_hook purge_logs || :; }
 
 # with_log_lock COMMAND…: uploads have their own lock and temporary files, so that they continue during a backup.
 # shellcheck disable=SC2034 # used by upload_backup_snapshot
@@ -144,10 +149,12 @@ END
 }
 
 is_log_upload_urgent() {
+    local backlog_kib=$LOG_BACKLOG_KIB
+    ! is_log_disk_low || backlog_kib=$LOG_LOW_DISK_KIB
     # The chain of an earlier release survives a restart only after an upload has recorded its fingerprint.
     [ -n "$(log_chain_field 6)" ] || return 0
     [ $(($(date +%s) - $(stat -c %Y "$LOG_CHAIN_FILE"))) -ge $LOG_OVERDUE_SECONDS ] || ! can_log_chain_continue ||
-        [ "$(call_backup_hook log_kib_since "$(log_chain_field 5)")" -ge $LOG_BACKLOG_KIB ]
+        [ "$(call_backup_hook log_kib_since "$(log_chain_field 5)")" -ge $backlog_kib ]
 }
 
 logs_request_base_backup() { systemctl start --no-block ha-cluster-backup.service; }
@@ -166,7 +173,7 @@ logs_watch() {
             # Until this upload, there is a gap between the two chains.
             logs_hand_over_chain
         fi
-    elif [ "$backup_node" = "$NODE" ]; then
+    elif [ "$backup_node" = "$NODE" ] && logs_can_be_archived; then
         # A backup node that only restarts is back before the third check, and continues its own chain.
         echo >>$TAKEOVER_CHECKS_FILE
         [ "$(wc -c <$TAKEOVER_CHECKS_FILE)" -ne 3 ] || logs_request_base_backup
@@ -217,11 +224,12 @@ end_broken_log_chain() {
 # archive_logs_and_base_backup REASON: uploads the transaction log. Also takes a new base backup once per backup interval, which limits
 # the length of a replay.
 archive_logs_and_base_backup() {
-    logs_are_archived || return 0
+    logs_can_be_archived || return 0
     backup_remove_stale_locks || :
     with_log_lock end_broken_log_chain
     with_log_lock upload_transaction_logs
     [ ! -s "$LOG_CHAIN_FILE" ] || [ "$(log_chain_field 3)" -lt "$(backup_last_due_time)" ] || return 0
+    call_backup_hook physical_is_installed || fail "Cannot take the base backup for point-in-time recovery: its tool is not installed yet. Run: ha-cluster patch"
     [ "$1" = operator ] || ! backup_should_delay_retry "$BASE_ATTEMPTS_FILE" || fail "Cannot start a new transaction log chain: two base backups in a row failed (docs/backups.md, \"Point-in-time recovery\"). To retry now, run: ha-cluster backup now"
     echo >>"$BASE_ATTEMPTS_FILE"
     with_logs_held take_base_backup "$1"
@@ -232,7 +240,7 @@ take_base_backup() {
     run=$(current_database_run_id)
     if is_backup_method_physical; then
         take_physical_backup "$1"
-    elif ! upload_backup_snapshot base "ha-cluster-logs,why=base" call_backup_hook stream_base_backup; then
+    elif ! upload_backup_snapshot "$PHYSICAL_FILE" "ha-cluster-logs,why=base" call_backup_hook physical_stream; then
         backup_prune_partial_uploads
         fail "Cannot take the base backup for point-in-time recovery: $UPLOAD_ERROR"
     fi

@@ -13,11 +13,13 @@
 #   open             on the first node: ends the lockout, once one other node has joined
 #   archive          on every node: starts a new log chain in the background
 # Other commands:
-#   databases        prints the names of the declared databases
+#   databases [all]  prints the names of the declared databases, and with `all`, those of the others too
 #   unstage          deletes the result of `stage`
 #   extract ID CLUSTER DATASET_ID TIME   saves one database of the backup as a dump
 #
 # physical-ENGINE.sh defines these hooks, as functions named ENGINE_physical_HOOK:
+#   is_installed     whether the backup tool is installed
+#   databases        prints the names of all databases that are not the server's own
 #   version          prints the major version of the installed database server
 #   stream           prints a backup
 #   unpack           unpacks the backup on standard input into SCRATCH/data
@@ -85,7 +87,7 @@ complete_safety_backup() {
     local id run position flushed
     read -r id run position <"$SAFETY_BACKUP_FILE"
     backup_require_dataset_id
-    [ -n "$position" ] || fail "The database keeps no transaction log, because \`backup.logDays\` is 0."
+    [ -n "$position" ] || fail "The database keeps no transaction log."
     [ "$id $run" = "$1 $(call_backup_hook server_run_id)" ] || fail "The database has restarted since backup $1."
     sleep 1 # a replay stops before a whole second, which must follow the last commit
     flushed=$(call_backup_hook flush_transaction_log)
@@ -213,7 +215,10 @@ run_physical_command() {
     case $command in stage | read | save | install | extract) require_backup_lock ;; esac
     case $command in stop | install | erase | join) take_control_of_database ;; esac
     case $command in
-    databases) list_databases ;;
+    databases)
+        list_databases
+        [ $# -eq 0 ] || call_backup_hook physical_databases || : # a restore also works while the database is down
+        ;;
     stage) stage_backup "$@" ;;
     unstage) rm -rf "$STAGED_RESTORE_DIR" ;;
     read) read_backup "$@" ;;

@@ -5,6 +5,7 @@ set -eu
 
 . "$HERE/backup-repository.sh"
 
+BACKUP_PROXY_SOCKET=ha-cluster-restic-proxy.socket
 # Identifies the backup destination that the SSH key and restic password belong to (PLACE=…, as in BACKUP_SETTINGS).
 BACKUP_SECRETS_DESTINATION=/etc/ha-cluster/secrets/backup-place
 # The previous restic password, saved while the new one cannot be tested because its backup settings have not arrived.
@@ -18,7 +19,8 @@ backup_packages() {
     local settings
     settings=$(newest_config_path "$BACKUP_SETTINGS")
     [ -e "$settings" ] || return 0
-    echo "restic openssh-client $*" | xargs -n 1
+    echo "openssh-client $*" | xargs -n 1
+    grep -q ^PROXIES= "$settings" || echo restic
     ! grep -q ^S3_URL=https "$settings" || grep -q ^S3_PRIVATE_CA= "$settings" || echo ca-certificates
 }
 
@@ -63,6 +65,9 @@ apply_backup_log_timer() {
 }
 
 apply_backup_settings() {
+    if is_managed_file "/etc/systemd/system/$BACKUP_PROXY_SOCKET" || file_changed "/etc/systemd/system/$BACKUP_PROXY_SOCKET"; then
+        update_running_unit "$BACKUP_PROXY_SOCKET"
+    fi
     if ! is_managed_file "$BACKUP_SETTINGS"; then
         file_changed "$BACKUP_SETTINGS" || return 0
         systemctl stop 'ha-cluster-backup.*' 'ha-cluster-backup-check.*'
@@ -72,14 +77,17 @@ apply_backup_settings() {
         return
     fi
     update_running_unit "$BACKUP_TIMER"
-    if [ -z "$ROLLING_BACK" ] && file_changed "$BACKUP_SETTINGS" && ! repository_ensure_exists; then
+    if is_proxied_repository; then
+        # Earlier releases gave this server the repository's password. The proxies may not be deployed yet.
+        rm -rf "$BACKUP_PREVIOUS_PASSWORD" "$STATE/backup/cache"
+    elif [ -z "$ROLLING_BACK" ] && file_changed "$BACKUP_SETTINGS" && ! repository_ensure_exists; then
         log "backups: WARNING: cannot back up to $(backup_destination): $REPOSITORY_ERROR"
     fi
 }
 
 backup_unapplied_files() {
-    local timer
-    for timer in "$BACKUP_TIMER" "$LOG_TIMER"; do
-        ! is_managed_file "/etc/systemd/system/$timer" || is_unit_running_and_enabled "$timer" || echo "/etc/systemd/system/$timer"
+    local unit
+    for unit in "$BACKUP_TIMER" "$LOG_TIMER" "$BACKUP_PROXY_SOCKET"; do
+        ! is_managed_file "/etc/systemd/system/$unit" || is_unit_running_and_enabled "$unit" || echo "/etc/systemd/system/$unit"
     done
 }

@@ -1,5 +1,6 @@
 #!/bin/sh
 # Access to the restic repository that is configured in the stack file. Source common.sh first.
+# Only database servers reach it directly. The others run restic there; see backup-proxy.sh.
 set -eu
 
 BACKUP_SETTINGS=/etc/ha-cluster/backup
@@ -15,6 +16,7 @@ BACKUP_TIMER=ha-cluster-backup.timer LOG_TIMER=ha-cluster-backup-logs.timer
 RESTIC_CACHE_OPTION=--no-cache # a cache would hide that the repository has lost data
 REPOSITORY_LOGIN_SECONDS=30    # enough for a busy server; a host that is down fails sooner, at ssh's ConnectTimeout
 REPOSITORY_STALL_SECONDS=300   # how long a running backup waits for a repository that has stopped responding
+REPOSITORY_PROXY=              # the address of the database server that runs restic for this one
 
 backup_setting() { setting "$BACKUP_SETTINGS" "$1"; }
 
@@ -22,26 +24,62 @@ is_ssh_repository() { [ -n "$(backup_setting HOST)" ]; }
 
 is_s3_repository() { [ -n "$(backup_setting S3_URL)" ]; }
 
+is_proxied_repository() { [ -n "$(backup_setting PROXIES)" ]; }
+
 backup_destination() {
-    if is_s3_repository; then
+    if is_proxied_repository; then
+        echo "the database servers' repository"
+    elif is_s3_repository; then
         echo "$(backup_setting S3_URL)/$(backup_setting FOLDER | sed 's|^/*||')"
     else
         echo "$(! is_ssh_repository || echo "$(backup_setting USER)@$(backup_setting HOST):")$(backup_setting FOLDER)"
     fi
 }
 
+# repository_ssh_command KEY KNOWN_HOSTS ARGUMENT…
+repository_ssh_command() {
+    local key="$1" known_hosts="$2"
+    shift 2
+    echo "ssh -F none -i $key -o IdentitiesOnly=yes -o BatchMode=yes -o LogLevel=ERROR" \
+        "-o UserKnownHostsFile=$known_hosts -o GlobalKnownHostsFile=none -o StrictHostKeyChecking=yes -o UpdateHostKeys=no" \
+        "-o ServerAliveInterval=15 -o ServerAliveCountMax=$((REPOSITORY_STALL_SECONDS / 15)) -p $(backup_setting PORT) $*"
+}
+
 backup_ssh_command() {
-    echo "ssh -F none -i $BACKUP_KEY -o IdentitiesOnly=yes -o BatchMode=yes -o LogLevel=ERROR -o HostKeyAlias=backup" \
-        "-o UserKnownHostsFile=$BACKUP_HOST_KEY -o GlobalKnownHostsFile=none -o StrictHostKeyChecking=yes -o UpdateHostKeys=no" \
-        "-o ConnectTimeout=8 -o ServerAliveInterval=15 -o ServerAliveCountMax=$((REPOSITORY_STALL_SECONDS / 15))" \
-        "-p $(backup_setting PORT) -l $(backup_setting USER) $(backup_setting HOST)"
+    repository_ssh_command "$BACKUP_KEY" "$BACKUP_HOST_KEY" -o HostKeyAlias=backup -o ConnectTimeout=8 -l "$(backup_setting USER)" "$(backup_setting HOST)"
+}
+
+# repository_proxy_command ADDRESS
+repository_proxy_command() {
+    repository_ssh_command "$(backup_setting KEY)" "$(backup_setting KNOWN_HOSTS)" -o HostKeyAlias=proxy -o ConnectTimeout=4 -l root -- "$1"
+}
+
+# repository_choose_proxy SECONDS: sets REPOSITORY_PROXY to the first database server that reaches the repository.
+repository_choose_proxy() {
+    local address error errors='' deadline=$(($(uptime_centiseconds) + $1 * 100))
+    for address in $(backup_setting PROXIES); do
+        # shellcheck disable=SC2046 # the command line must be split into arguments
+        if error=$(timeout "$1" $(repository_proxy_command "$address") true 2>&1 </dev/null); then
+            REPOSITORY_PROXY=$address
+            return 0
+        fi
+        errors="$errors$error
+"
+        [ "$(uptime_centiseconds)" -lt $deadline ] || break
+    done
+    REPOSITORY_ERROR=$(printf %s "$errors" | backup_summarize_error)
+    return 1
 }
 
 # repository_exec_restic SECONDS ARGUMENT…: replaces this shell with restic. A timeout of 0 means no limit.
 repository_exec_restic() {
     local seconds="$1"
     shift
-    if is_s3_repository; then
+    if is_proxied_repository; then
+        [ -n "$REPOSITORY_PROXY" ] || repository_choose_proxy "$REPOSITORY_LOGIN_SECONDS" || fail "$REPOSITORY_ERROR"
+        # shellcheck disable=SC2046 # the command line must be split into arguments
+        exec timeout -k 5 "$seconds" $(repository_proxy_command "$REPOSITORY_PROXY") "$@" 6>&- 7>&- 8>&- 9>&-
+    elif is_s3_repository; then
         AWS_ACCESS_KEY_ID=$(setting "$BACKUP_S3_KEY" ACCESS_KEY_ID) AWS_SECRET_ACCESS_KEY=$(setting "$BACKUP_S3_KEY" SECRET_ACCESS_KEY)
         # Without a key, restic would request one from the cloud's metadata service.
         [ -n "$AWS_SECRET_ACCESS_KEY" ] || fail "The S3 access key is missing on $(uname -n). Run: ha-cluster verify --repair"
@@ -76,6 +114,10 @@ backup_folder_problem() {
 # repository_is_reachable SECONDS: sets REPOSITORY_ERROR on failure. Runs ssh directly, because restic drops ssh's errors.
 repository_is_reachable() {
     local code
+    if is_proxied_repository; then
+        repository_choose_proxy "$1"
+        return
+    fi
     ! is_s3_repository || return 0 # restic reports S3 errors itself
     if ! is_ssh_repository; then
         REPOSITORY_ERROR=$(backup_folder_problem)
@@ -101,6 +143,7 @@ repository_is_readable() {
 repository_ensure_exists() {
     local output
     ! repository_is_readable || return 0
+    ! is_proxied_repository || return 1
     if is_s3_repository; then
         # "unable to open config file" also means a rejected access key or a network error here. For a missing bucket,
         # Debian 13's restic never gets that far, because it retries until the timeout.
@@ -108,9 +151,6 @@ repository_ensure_exists() {
     else
         case $REPOSITORY_ERROR in *'unable to open config file'*) ;; *) return 1 ;; esac
     fi
-    # Two concurrent `restic init` runs leave a repository that opens only intermittently. Databases and stores are
-    # deployed in parallel, so only one of them may create the repository.
-    [ "$(backup_setting MAKES)" != no ] || return 0
     if ! output=$(repository_run_restic 120 init 2>&1 </dev/null); then
         REPOSITORY_ERROR=$(printf '%s\n' "$output" | backup_summarize_error)
         return 1

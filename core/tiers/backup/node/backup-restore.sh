@@ -90,7 +90,7 @@ $(recent_logs $SCRATCH_UNIT)"
 
 restore_test_backup() {
     restore_into_scratch_instance "$1"
-    [ "$(backup_setting APPEND_ONLY)" != true ] || check_append_only
+    [ "$(backup_setting APPEND_ONLY)" != true ] || is_proxied_repository || check_append_only
 }
 
 # check_append_only: checks that the backup key can neither run commands nor delete a disposable test snapshot.
@@ -111,12 +111,14 @@ check_append_only() {
 
 find_test_snapshot() { repository_run_restic 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
 
+restore_snapshot_bytes() { repository_run_restic 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p'; }
+
 # restore_require_disk_space ID FACTOR: requires FACTOR times the dump's size, plus space for the transaction log.
 restore_require_disk_space() {
     local size_factor bytes needed
     size_factor=$(($2 + $(logs_disk_usage_per_dump_size)))
     [ $size_factor -gt 0 ] || return 0
-    bytes=$(repository_run_restic 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
+    bytes=$(restore_snapshot_bytes "$1")
     needed=$((${bytes:-0} * size_factor / 1024 + RESERVED_DISK_KIB))
     [ "$(restore_free_disk_kib)" -ge $needed ] || fail "Restoring backup $1 may need $((needed / 1024)) MiB of disk space on every server, but $(uname -n) has $(($(restore_free_disk_kib) / 1024)) MiB free. Enlarge the disks, in a cloud with a larger \`$FLAVOR_KEY\`."
 }
@@ -127,10 +129,19 @@ recreate_database_from_backup() {
     load_and_verify_dump "$1" "$DATABASE"
 }
 
+# save_exact_safety_backup: adds a physical backup to a safety backup whose dump has changed something.
+save_exact_safety_backup() {
+    backup_print_dump_warnings >"$WORK/rollback-warnings"
+    is_backup_method_physical || return 0
+    with_logs_held take_physical_backup restore
+    echo "To get the previous data back exactly, run: ha-cluster restore --from $SNAPSHOT --all-databases" >>"$WORK/rollback-warnings"
+}
+
 # roll_back_restore ID WAS_PARTIAL: loads the safety backup, and exits with 4. The lockout remains for `resume` to end.
 # WAS_PARTIAL is not empty if the safety backup holds the partly loaded data of an earlier restore.
 roll_back_restore() {
     echo "The restore failed. Rolling back to backup $1." >&2 || :
+    cat "$WORK/rollback-warnings" >&2 2>/dev/null || :
     restore_verify_dump "$1" >/dev/null
     recreate_database_from_backup "$1" >/dev/null
     [ -n "$2" ] || rm "$PARTIAL_RESTORE_MARKER"
@@ -150,6 +161,7 @@ restore_over_live_database() {
         backup_require_dataset_id
         take_backup restore
         safety_id=$SNAPSHOT
+        [ ! -s "$DUMP_WARNINGS" ] || save_exact_safety_backup
     fi
     wait_for 15 is_writer || fail "$(uname -n) is no longer the writer. Run the restore again."
     began=$(uptime_centiseconds)

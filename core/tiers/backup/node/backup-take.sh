@@ -12,7 +12,8 @@ DUMP_WARNINGS=$WORK/warnings  # the dump hook may write a line "PROBLEM => FIX" 
 DUMP_RETRY_MARKER=$WORK/retry # the dump hook may create this file if a concurrent schema change made it fail
 PHYSICAL_FILE='physical' # the file name of a physical backup in the repository. Part of the backup format
 
-is_backup_method_physical() { [ "$(backup_setting METHOD)" = physical ]; }
+# After an upgrade of ha-cluster, a server takes dumps until `ha-cluster patch` has installed the tool for physical backups.
+is_backup_method_physical() { [ "$(backup_setting METHOD)" = physical ] && call_backup_hook physical_is_installed; }
 
 # is_physical_backup ID: the repository may hold both kinds of backup, whatever the current method is.
 is_physical_backup() { [ "$TARGET_NOUN" = database ] && list_backup_snapshots_json 300 "$1" 2>/dev/null | grep -qF "\"/$PHYSICAL_FILE\""; }
@@ -51,10 +52,10 @@ list_dataset_backups() (
         }'
 )
 
-# backup_newest_time FILE <listing: prints the Unix time at which the newest backup of FILE started, or 0 if there is
+# backup_newest_time FILE [FILE] <listing: prints the Unix time at which the newest backup of a FILE started, or 0 if there is
 # none. Ignores times in the future: after one backup with a wrong clock, no other would become due.
 backup_newest_time() {
-    awk -v file="/$1" '$2 == file { print $1 }' | date -f - +%s |
+    awk -v file="/$1" -v other="/${2-$1}" '$2 == file || $2 == other { print $1 }' | date -f - +%s |
         awk -v limit=$(($(date +%s) + 600)) '$1 <= limit && $1 > newest { newest = $1 } END { printf "%d\n", newest }'
 }
 
@@ -187,7 +188,7 @@ prune_expired_backups() {
         ! logs_are_archived || [ "$days" -gt "$(backup_setting LOG_DAYS)" ] || days=$(($(backup_setting LOG_DAYS) + 1))
     fi
     if [ "$(backup_setting APPEND_ONLY)" = true ] || { backup_remove_stale_locks || :; { [ -n "$LOGS_FAILED" ] || logs_prune_expired; } &&
-        repository_run_restic 0 forget --quiet --prune --tag "ha-cluster,data=$DATASET_ID" --group-by "$group" --keep-within "${days}d"; } \
+        repository_run_restic 0 forget --quiet --prune --tag "ha-cluster,engine=$ENGINE,data=$DATASET_ID" --group-by "$group" --keep-within "${days}d"; } \
         >"$WORK/restic" 2>&1 </dev/null; then
         rm "$PRUNE_DUE_MARKER"
     elif was_repository_locked && [ -z "$(find "$PRUNE_DUE_MARKER" -mmin +1440)" ]; then

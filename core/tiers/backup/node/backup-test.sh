@@ -7,6 +7,7 @@
 set -eu
 
 # For each database, the file tested-DB holds the Unix time of the last success, and test-failed-DB holds "TIME ERROR".
+# test-read-DB holds "TIME MIB" if the last scheduled test only read the backup, because the disk lacked that much space.
 TEST_RESULTS=$STATE/backup/tests
 
 # backup_test_add_candidate ID DATABASES: registers a new backup of these databases for backup_test_run_due.
@@ -15,7 +16,7 @@ backup_test_add_candidate() { echo "$*" >>"$WORK/test-candidates"; }
 # is_test_restore_due DB: counts from the scheduled time of the backup, so that the tests keep their time of day.
 is_test_restore_due() {
     local tested
-    tested=$(cat "$TEST_RESULTS/tested-$1" 2>/dev/null) || :
+    tested=$(cut -d ' ' -f 1 "$TEST_RESULTS/tested-$1" "$TEST_RESULTS/test-read-$1" 2>/dev/null | sort -n | tail -n 1)
     [ -e "$TEST_RESULTS/test-failed-$1" ] ||
         [ "${tested:-0}" -lt $(($(backup_last_due_time) - $(backup_setting TEST_DAYS) * 86400 + $(backup_setting EVERY_HOURS) * 3600)) ]
 }
@@ -25,9 +26,24 @@ backup_test_run_due() (
     [ -n "$(backup_setting TEST_DAYS)" ] && [ -e "$WORK/test-candidates" ] || exit 0
     while read -r id databases; do
         select_database "${databases%% *}"
-        if is_test_restore_due "$DATABASE"; then test_and_record_backup "$id" "$databases" </dev/null; fi
+        if is_test_restore_due "$DATABASE"; then
+            test_and_record_backup "$id" "$databases" "$(backup_test_missing_mib "$id" </dev/null)" </dev/null
+        fi
     done <"$WORK/test-candidates"
 )
+
+# backup_test_missing_mib ID: prints the disk space that a scratch instance would lack, if any. Nobody watches a scheduled
+# test, so it must not take the disk near the reserve, where the live database stops writing.
+backup_test_missing_mib() {
+    local bytes missing factor=2 # a dump's tables also need indexes
+    [ -n "$CAN_START_SCRATCH_INSTANCE" ] || return 0
+    ! is_backup_method_physical || factor=1
+    bytes=$(restore_snapshot_bytes "$1")
+    missing=$((${bytes:-0} * factor / 1024 + RESERVED_DISK_KIB * 2 - $(restore_free_disk_kib)))
+    [ $missing -le 0 ] || echo $((missing / 1024 + 1))
+}
+
+backup_test_read() { if is_backup_method_physical; then read_backup "$1"; else restore_verify_dump "$1"; fi; }
 
 # backup_test_on_request ID: implements `check`. Only the result for this cluster's newest backup is recorded.
 backup_test_on_request() {
@@ -43,20 +59,24 @@ backup_test_on_request() {
     [ -z "$BACKUP_STEP_FAILED" ]
 }
 
-# test_and_record_backup ID DATABASES: sets BACKUP_STEP_FAILED if the test fails.
+# test_and_record_backup ID DATABASES [MISSING_MIB]: sets BACKUP_STEP_FAILED if the test fails. With MISSING_MIB, only
+# reads the backup.
 test_and_record_backup() {
     local database began
     began=$(date +%s) BACKUP_STEP_FAILED=
     rm -f "$WORK/short"
-    run_step restore_test_backup "$1" 2>"$WORK/test-error"
+    if [ -n "${3-}" ]; then run_step backup_test_read "$1"; else run_step restore_test_backup "$1"; fi 2>"$WORK/test-error"
     restore_remove_scratch_instance
     mkdir -p "$TEST_RESULTS"
     for database in $2; do
         if [ -n "$BACKUP_STEP_FAILED" ]; then
             echo "$began $(backup_summarize_error <"$WORK/test-error")" >"$TEST_RESULTS/test-failed-$database"
+        elif [ -n "${3-}" ]; then
+            echo "$began $3" >"$TEST_RESULTS/test-read-$database"
+            rm -f "$TEST_RESULTS/test-failed-$database"
         else
             echo "$began" >"$TEST_RESULTS/tested-$database"
-            rm -f "$TEST_RESULTS/test-failed-$database"
+            rm -f "$TEST_RESULTS/test-failed-$database" "$TEST_RESULTS/test-read-$database"
         fi
     done
     cat "$WORK/test-error" >&2
@@ -68,6 +88,8 @@ backup_test_print_status() (
     for database in $(list_databases); do
         select_database "$database"
         echo "tested$DATABASE_SUFFIX $(cat "$TEST_RESULTS/tested-$database" 2>/dev/null || echo 0)"
-        sed "s/^/test-failed$DATABASE_SUFFIX /" "$TEST_RESULTS/test-failed-$database" 2>/dev/null || :
+        for result in failed read; do
+            sed "s/^/test-$result$DATABASE_SUFFIX /" "$TEST_RESULTS/test-$result-$database" 2>/dev/null || :
+        done
     done
 )

@@ -16,6 +16,7 @@
 #   watch    runs every minute: uploads the log if it is large, overdue or needed to reach a newer chain, and starts a
 #            base backup if a chain is missing
 #   check-repository         checks the repository for damage, and records the result; see backup-check.sh
+#   proxy NAME               serves one request of the store NAME, or of the shared storage; see backup-proxy.sh
 #   stop-archiving           forgets the log chain, and lets the database delete its log
 #   replay TIME BASE PART…   replays the log in a scratch instance, up to the Unix time TIME, or with "TIME+" to its end
 #   physical COMMAND…        the steps of a physical restore, on database servers; see backup-physical.sh
@@ -86,6 +87,7 @@ WORK=$STATE/backup/work # temporary files, such as `words` (a command's error ou
 . "$HERE/backup-gaps.sh"
 . "$HERE/backup-replay.sh"
 . "$HERE/backup-physical.sh"
+. "$HERE/backup-proxy.sh"
 
 LAST_FAILURE=$STATE/backup/failed             # the error of the last scheduled backup, if it failed
 DUMP_TRAILER='-- ha-cluster: this dump is whole' # ends every dump. Part of the backup format, so it must not change
@@ -190,9 +192,9 @@ print_backup_status() {
     elif output=$(list_dataset_backups 15 2>&1); then
         for database in $(list_databases); do
             select_database "$database"
-            echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$output" | backup_newest_time "$(scheduled_backup_file)")"
+            echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$output" | backup_newest_time "$(scheduled_backup_file)" "$DUMP_FILE")"
         done
-        logs_are_archived || return 0
+        logs_can_be_archived || return 0
         echo "log $(printf '%s\n' "$output" | backup_newest_time logs.tar)"
         printf '%s\n' "$output" | gaps_print_closed
         printf '%s\n' "$output" | gaps_forget_closed
@@ -221,7 +223,7 @@ fi
 
 if [ -e "$STATE/stopped-for-upgrade" ]; then
     case ${1-} in
-    upgrade) ;;
+    upgrade | proxy) ;;
     due | watch | send) exit 0 ;;
     *) fail "This server is stopped for an upgrade of the database." ;;
     esac
@@ -267,11 +269,21 @@ case "${1-} $#" in
 'send 1' | 'watch 1')
     logs_are_archived || exit 0
     lower_priority
-    if [ "$1" = send ]; then with_log_lock upload_transaction_logs; else with_log_lock logs_watch; fi
+    if [ "$1" = send ]; then
+        with_log_lock upload_transaction_logs
+    else
+        run_step with_log_lock logs_watch
+        [ -e "$LOG_HOLD_FILE" ] || logs_purge_if_disk_low
+        [ -z "$BACKUP_STEP_FAILED" ]
+    fi
     ;;
 'check-repository 1')
     lower_priority
     backup_check_repository
+    ;;
+'proxy 2')
+    lower_priority
+    proxy_serve_request "$2"
     ;;
 'stop-archiving 1') with_log_lock logs_stop_archiving ;;
 'replay '* | 'moment '*)

@@ -4,6 +4,7 @@ import { planConnectivityMonitors } from "../../../plan/writerWatches";
 import { renderConnectivityMonitorUnit } from "../../elected/elected";
 import { BASE_SYSCTLS } from "../../../render/network";
 import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
+import { renderBackupProxyFiles, renderBackupProxySecretFiles } from "../../backup/render/proxy";
 import { type DatabaseCluster, requireDatabaseCluster, getDatabaseNode } from "../cluster";
 import { getDatabaseEngine } from "../engines";
 import { renderDiskReserveUnit } from "../reserve/reserve";
@@ -21,6 +22,7 @@ export function renderDatabaseFiles(plan: Plan, node: PlannedDatabase): ConfigFi
     ...planConnectivityMonitors(plan, node).map(renderConnectivityMonitorUnit),
     renderDiskReserveUnit(cluster, getDatabaseEngine(cluster), node.id),
     ...renderBackupConfigFiles(cluster),
+    ...renderBackupProxyFiles(plan),
     ...renderDatabaseUserFiles(cluster.access),
   ];
 }
@@ -62,7 +64,9 @@ export function renderDatabaseSecretFiles(
 ): ConfigFile[] {
   return [
     secretFile("/etc/ha-cluster/secrets/database", `DATABASE_PASSWORD=${password}\n`),
-    ...(backup && backupSecrets ? renderBackupSecretFiles(backup, backupSecrets) : []),
+    ...(backup && backupSecrets
+      ? [...renderBackupSecretFiles(backup, backupSecrets), ...renderBackupProxySecretFiles(backupSecrets)]
+      : []),
     ...renderDatabaseUserPasswordFiles(access, userPasswords),
   ];
 }

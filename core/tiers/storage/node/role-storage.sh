@@ -53,7 +53,6 @@ storage_validate_config() {
 }
 
 storage_pre_install() {
-    backup_validate_settings
     ! is_managed_file $STORAGE_SETTINGS || return 0
     # If this new server has rebooted since the packages were installed, the daemons run with Debian's configuration.
     pacemaker_stop

@@ -1,9 +1,10 @@
 import { type ConfigFile, file, secretFile } from "../../../base/file";
 import type { Plan } from "../../../plan/plan";
 import type { PlannedStorageServer, StoragePlan, StorageServer } from "../../../plan/servers";
-import type { Backup, BackupSecrets } from "../../backup/backup";
-import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
+import type { BackupSecrets } from "../../backup/backup";
 import { renderMountedFoldersFile } from "../../backup/mountedFolders";
+import { STORAGE_BACKUP_NAME } from "../../backup/proxy";
+import { renderBackupClientFiles, renderBackupClientSecretFiles } from "../../backup/render/proxy";
 import { STORAGE_SETTINGS_FILE, STORAGE_HELD_PACKAGES, STORAGE_SERVICES } from "../storage";
 import { renderCorosyncConfig, SBD_FILES } from "./corosync";
 import { renderDrbdConfig } from "./drbd";
@@ -14,19 +15,15 @@ import { renderSystemFiles } from "../../../render/system";
 /** Renders the cluster configuration of a storage server and, on a data node, the DRBD, NFS and backup files. */
 export function renderStorageServerFiles(plan: Plan, node: StorageServer): ConfigFile[] {
   const storage = plan.storage!;
-  const backup = findBackupDestination(plan, node);
   return [
     file(STORAGE_SETTINGS_FILE, renderScriptSettings(storage, node)),
     file("/etc/corosync/corosync.conf", renderCorosyncConfig(storage)),
     file("/etc/ha-cluster/cib.xml", renderPacemakerConfig(storage)),
     ...SBD_FILES,
     ...(node.volume ? [file("/etc/drbd.conf", renderDrbdConfig(storage)), ...renderNfsFiles(storage)] : []),
-    ...(backup
+    ...(takesBackups(plan, node)
       ? [
-          ...renderBackupConfigFiles(
-            { backup: { ...backup, logDays: 0, method: "dump" }, engine: "storage", name: plan.database!.name },
-            false,
-          ),
+          ...renderBackupClientFiles(plan.database!, STORAGE_BACKUP_NAME),
           renderMountedFoldersFile(storage.exports, plan.appServers),
         ]
       : []),
@@ -39,15 +36,16 @@ export function renderStorageSecretFiles(
   corosyncKey: string,
   backupSecrets?: BackupSecrets,
 ): ConfigFile[] {
-  const backup = findBackupDestination(plan, node);
   return [
     secretFile("/etc/corosync/authkey", `${corosyncKey}\n`),
-    ...(backup && backupSecrets ? renderBackupSecretFiles(backup, backupSecrets) : []),
+    ...(takesBackups(plan, node) && backupSecrets
+      ? renderBackupClientSecretFiles(backupSecrets, STORAGE_BACKUP_NAME)
+      : []),
   ];
 }
 
-function findBackupDestination({ storage, database }: Plan, { volume }: StorageServer): Backup | undefined {
-  return storage?.backup && volume ? database?.backup : undefined;
+function takesBackups({ storage }: Plan, { volume }: StorageServer): boolean {
+  return storage!.backup && volume !== undefined;
 }
 
 function renderScriptSettings({ servers, vip, exports }: StoragePlan, node: StorageServer): string {

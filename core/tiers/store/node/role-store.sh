@@ -145,7 +145,6 @@ store_pre_install() {
     local package version path
     [ ! -e $STORE_BLOCK_CLIENTS_UNIT ] || ! grep -qE '^removed /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" ||
         fail "Cannot remove the backup configuration: an unfinished restore blocks applications on this server, and unblocking them needs that configuration. First run: ha-cluster restore --reopen"
-    backup_validate_settings
     if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_check_repositories; fi
     [ "$(store_setting ONE_WAY)" != yes ] || list_mismatched_packages "$INCOMING/files$VERSIONS" | while read -r package version; do
         dpkg --compare-versions "$version" gt "$(package_version "$package")" ||

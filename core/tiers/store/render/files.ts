@@ -6,7 +6,8 @@ import { STORE_SETTINGS_FILE, STORE_SECRETS_FILE, deriveUserNameFromPassword } f
 import { getStoreDefinition, storeEnvironmentVariableName } from "../stores";
 import { renderAptSourcesFile, type VendorSettings, renderPinnedVersionFile } from "../vendor";
 import type { BackupSecrets } from "../../backup/backup";
-import { renderBackupConfigFiles, renderBackupSecretFiles } from "../../backup/files";
+import { renderBackupClientFiles, renderBackupClientSecretFiles } from "../../backup/render/proxy";
+import { isStoreBackedUp } from "../backup";
 import { planConnectivityMonitors } from "../../../plan/writerWatches";
 import { renderConnectivityMonitorUnit } from "../../elected/elected";
 import { renderSystemFiles } from "../../../render/system";
@@ -31,11 +32,8 @@ ${vendor?.forbidsDowngrade === true ? "ONE_WAY=yes\n" : ""}${store.renderScriptS
 }
 
 export function renderStoreBackupFiles({ database }: Plan, { store, settings }: PlannedStoreServer): ConfigFile[] {
-  if (!database?.backup || settings["backup"] !== true) return [];
-  return renderBackupConfigFiles(
-    { backup: { ...database.backup, logDays: 0, method: "dump" }, engine: store, name: database.name },
-    false,
-  );
+  const isBackedUp = database?.backup && isStoreBackedUp(getStoreDefinition(store), settings);
+  return isBackedUp ? renderBackupClientFiles(database, store) : [];
 }
 
 /** Renders the data store's configuration files. A change to any of them restarts the data store. */
@@ -58,8 +56,8 @@ export function renderStoreSecretFiles(
   const text = `CLIENT_PASSWORD=${secrets.storePassword(name, "clients")}\nPEER_PASSWORD=${secrets.storePassword(name, "peers")}\n`;
   return [
     secretFile(STORE_SECRETS_FILE, getStoreDefinition(name).usesPasswords ? text : ""),
-    ...(database?.backup && backupSecrets && settings["backup"] === true
-      ? renderBackupSecretFiles(database.backup, backupSecrets)
+    ...(database?.backup && backupSecrets && isStoreBackedUp(getStoreDefinition(name), settings)
+      ? renderBackupClientSecretFiles(backupSecrets, name)
       : []),
   ];
 }

@@ -76,7 +76,7 @@ describe("a physical restore", () => {
     );
     assert.match(
       await restore(createNodes({ ...failure, "db1 install 5afe5afe": 1 })),
-      /install 5afe5afe\n[^]*rollback also failed[^]*--from 5afe5afe --discard/,
+      /install 5afe5afe\n[^]*rollback also failed[^]*--from 5afe5afe --all-databases --discard/,
     );
   });
 

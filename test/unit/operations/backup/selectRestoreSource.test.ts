@@ -19,14 +19,16 @@ const createChain = (base: string, from: number, until: number, data = "lost") =
 ];
 
 /** @returns the selected backup, its time, the steps that ran on the server, and the output */
-async function select(snapshots: object[], selection: RestoreSelection): Promise<string> {
+async function select(snapshots: object[], selection: RestoreSelection, databases = "app\napp"): Promise<string> {
   const said: string[] = [];
   const run = (args: string) => {
     if (args.includes("moment")) said.push(args);
     const stdout =
       args === "list"
         ? JSON.stringify([...snapshots, createSnapshot("0123abcd", 1, { why: "moment" }, "/dump.sql")])
-        : "0123abcd: taken";
+        : args === "physical databases all"
+          ? databases
+          : "0123abcd: taken";
     return Promise.resolve({ code: 0, stdout, stderr: "" });
   };
   const nodes = { reachable: [{ name: "db", flags: ["writer"], run }], errors: [] };
@@ -63,4 +65,22 @@ test("with --at, a dump's ID selects the cluster, and --database another databas
 test("a restore by ID says so if the log reaches further", async () => {
   assert.match(await select(createChain("a", 10, 40), { from: "a" }), /^a at 10\n.*00:00:40 UTC.*--at latest$/);
   assert.equal(await select([createSnapshot("a", 10, {})], { from: "a" }), "a at 10");
+});
+
+test("with several databases, a physical restore must name one or all of them", async () => {
+  const snapshots = [createSnapshot("dump", 5, {}, "/dump.sql"), ...createChain("a", 10, 40)];
+  const selectAmongTwo = (selection: RestoreSelection) => select(snapshots, selection, "app\napp\nmanual");
+  for (const selection of [{ from: "a" }, { time: "latest" }, { time: 20, from: "a" }] as const) {
+    await assert.rejects(selectAmongTwo(selection), /several: app, manual\. .*--database NAME.*--all-databases/);
+    assert.match(await selectAmongTwo({ ...selection, allDatabases: true }), /^a at /);
+    assert.match(await selectAmongTwo({ ...selection, database: "app" }), /^0123abcd at /);
+  }
+  assert.match(await selectAmongTwo({ from: "dump" }), /^dump at /);
+  await assert.rejects(selectAmongTwo({ from: "dump", allDatabases: true }), /needs a physical backup/);
+});
+
+test("the physical base backup of a cluster that takes dumps restores only one database", async () => {
+  const [, log] = createChain("a", 10, 40);
+  const output = await select([createSnapshot("a", 10, { why: "base" }), log!], { time: "latest" });
+  assert.match(output, /^moment acme lost 40\+ a a1$/m);
 });

@@ -9,7 +9,7 @@ galera_log_to_dump_size_ratio() { echo 1; }
 
 galera_purge_logs() { galera_admin_query 'PURGE BINARY LOGS BEFORE NOW()'; }
 
-galera_has_log() { logs_are_archived; }
+galera_has_log() { logs_are_archived && [ "$(galera_admin_query 'SELECT @@log_bin' 2>/dev/null)" != 0 ]; }
 
 # MariaDB keeps its binary log for binlog_expire_logs_seconds, whatever its size.
 galera_retain_logs() { :; }
@@ -19,12 +19,6 @@ galera_release_logs() { :; }
 galera_server_run_id() { unit_property mariadb InvocationID; }
 
 galera_log_position() { galera_admin_query 'SHOW MASTER STATUS' | sed 's/\t.*//; s/.*\.0*//' | grep .; }
-
-# The base backup includes the MariaDB accounts, because the binary log may alter them. Combined with
-# --single-transaction, --master-data takes no lock; see mariadb-dump(1).
-galera_stream_base_backup() {
-    run_mariadb_client mariadb-dump --all-databases --single-transaction --master-data=2 --routines --events --hex-blob --skip-add-locks --flush-privileges </dev/null
-}
 
 galera_flush_transaction_log() (
     unix_time=$(date +%s)

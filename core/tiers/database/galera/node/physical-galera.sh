@@ -19,10 +19,24 @@ galera_list_event_states() {
     for address in $NODES; do galera_peer_status_value "$address" "$STATUS_EVENTS"; done | tr , '\n'
 }
 
+galera_physical_is_installed() { command -v mariadb-backup >/dev/null; }
+
+galera_physical_databases() {
+    galera_admin_query "SHOW DATABASES WHERE \`Database\` NOT RLIKE '^(mysql|sys|(information|performance)_schema|ha_cluster|#.*)\$'"
+}
+
 galera_physical_version() { mariadb_server_version; }
 
+# galera_stay_synced_if_writer: mariadb-backup desyncs its node while it blocks DDL, and the load balancers would then close
+# the writer's connections. With BF_ABORT_MARIABACKUP, the node stays synced, and concurrent DDL can fail the backup instead.
+galera_stay_synced_if_writer() {
+    local mode="REPLACE(@@wsrep_mode, 'BF_ABORT_MARIABACKUP', '')"
+    ! is_writer || mode="CONCAT(@@wsrep_mode, ',BF_ABORT_MARIABACKUP')"
+    galera_admin_query "SET GLOBAL wsrep_mode = TRIM(BOTH ',' FROM REPLACE($mode, ',,', ','))"
+}
+
 galera_physical_stream() (
-    cd "$WORK" && galera_wait_for_replication && galera_list_event_states >$EVENT_STATES_FILE && mbstream --create $EVENT_STATES_FILE &&
+    cd "$WORK" && galera_stay_synced_if_writer && galera_wait_for_replication && galera_list_event_states >$EVENT_STATES_FILE && mbstream --create $EVENT_STATES_FILE &&
         run_mariadb_backup --backup --stream=xbstream --socket=/run/mysqld/mysqld.sock --user=root --target-dir="$WORK" --tmpdir="$WORK"
 )
 

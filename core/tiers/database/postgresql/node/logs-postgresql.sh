@@ -25,10 +25,6 @@ postgresql_server_run_id() { postgresql_admin_query 'SELECT extract(epoch FROM p
 
 postgresql_log_position() { postgresql_admin_query "SELECT $(pg_wal_segment_number_sql redo_lsn) FROM pg_control_checkpoint()"; }
 
-postgresql_stream_base_backup() {
-    run_postgres_client pg_basebackup --username replicator --pgdata - --format tar --wal-method none --checkpoint fast --no-manifest </dev/null
-}
-
 # Commits an empty WAL message, because recovery detects that it has reached the target time only when it sees a later
 # commit.
 postgresql_flush_transaction_log() (

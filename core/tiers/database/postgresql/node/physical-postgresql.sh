@@ -3,6 +3,10 @@
 # Sourced by backup-sql.sh.
 set -eu
 
+postgresql_physical_is_installed() { :; }
+
+postgresql_physical_databases() { postgresql_admin_query "SELECT datname FROM pg_database WHERE NOT datistemplate AND datname <> 'postgres'"; }
+
 postgresql_physical_version() { pg_bin_dir | tr -cd 0-9; }
 
 # A standby's backup starts at the primary's last checkpoint. A new checkpoint makes the backup include every

@@ -101,17 +101,31 @@ test("Galera syncs the binary log on each commit, and restarts only when logDays
   );
 });
 
-test("a store gets repository access only with `backup: true`, and neither uploads logs nor creates the repository", () => {
-  const of = (backup: boolean) => {
-    const all = createPlan(specOf(dualStack({ backup: { ...BACKUP, logDays: 2 }, stores: { redis: { backup } } })));
-    const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
-    return (
-      renderConfigTextByServer(all, SAMPLES)["redis-dc1"]! +
-      JSON.stringify(renderRoleSecretFiles(all, all.stores[0]!, passwords))
-    );
+test("a destination alone gives physical backups, point-in-time recovery and a weekly test restore", () => {
+  const files = renderConfigTextByServer(planWithBackup(), SAMPLES)["db-dc1"]!;
+  assert.match(files, /^TEST_DAYS=7\nLOG_DAYS=7\nMETHOD=physical$/m);
+  assert.doesNotMatch(files, /restic-proxy/);
+});
+
+test("the storage and every store but a cache back up through the proxy, without the repository's credentials", () => {
+  const listClients = (keys: object) => {
+    const plan = createPlan(specOf(dualStack({ backup: BACKUP, ...keys })));
+    const files = renderConfigTextByServer(plan, SAMPLES);
+    const passwords = { vrrp: "", corosync: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
+    const others = listServers(plan).filter(({ role }) => role !== "database");
+    assert.doesNotMatch(JSON.stringify(others.map((node) => renderRoleSecretFiles(plan, node, passwords))), /hidden/);
+    return {
+      clients: others.map(({ id }) => id).filter((id) => /^PROXIES=/m.test(files[id]!)).toSorted(),
+      zones: plan.firewall.flows.database.filter(({ port }) => port === 922).map(({ fromZone }) => fromZone),
+    };
   };
-  assert.doesNotMatch(of(false), /backup|hidden/);
-  assert.match(of(true), /^ENGINE=redis$[^]*^KEEP_DAYS=30\nMAKES=no$[^]*hidden key.*hidden password/m);
+  const redis = { clients: ["redis-dc1", "redis-dc2", "redis-dc3"], zones: ["store-redis"] };
+  const none = { clients: [], zones: [] };
+  assert.deepEqual(listClients({ stores: { redis: {} } }), redis);
+  assert.deepEqual(listClients({ stores: { redis: { cache: true } } }), none);
+  assert.deepEqual(listClients({ stores: { redis: { cache: true, backup: true } } }), redis);
+  assert.deepEqual(listClients({ stores: { redis: { backup: false } }, storage: { size: 1, backup: false } }), none);
+  assert.deepEqual(listClients({ storage: { size: 1 } }), { clients: ["storage-dc1", "storage-dc2"], zones: ["storage"] });
 });
 
 test("store backups require a `backup` section, and an invalid section is reported only once", () => {

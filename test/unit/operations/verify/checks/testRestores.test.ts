@@ -47,3 +47,9 @@ test("a failed test restore is drift until a later one succeeds on any server", 
   ]);
   assert.deepEqual(listFindings({ "tested-blog": daysAgo(1) }, failure), []);
 });
+
+test("a test that only read the backup is a warning until one restores it", () => {
+  const read = { "test-days": "7", "test-read": `${daysAgo(2)} 300` };
+  assert.match(listFindings({}, read).join(), /^warning \| test restore of database \| the backup was only read[^|]*$/);
+  assert.deepEqual(listFindings({ tested: daysAgo(1) }, read), []);
+});
