@@ -30,7 +30,7 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
       .option("--database <name>", "the target database", APP_DATABASE_NAME)
       .option("--replace", "overwrite a database that is not empty")
       .option("--skip-end-check", "accept a dump that lacks the dump program's closing comment")
-      .option("--reopen", "import nothing, but let applications connect again after an interrupted import")
+      .option("--reopen", "after an interrupted import, go back to the previous data and let applications connect")
       .addOption(yesOption()),
   exitCodes: { 0: "success", 1: "not imported; the message describes the state of the database", 2: "invalid usage" },
   errorExitCode: 1,

@@ -20,6 +20,8 @@ import { areApplicationsLockedOut, readmitApplications } from "./restore";
 /** The exit code of `backup.sh import replace` when the import failed and the database has its previous data. */
 const EXIT_DATA_UNCHANGED = 3;
 const PROGRESS_INTERVAL_MS = 5000;
+/** Starts a line about something that the imported database loses. import-ENGINE.sh prints such lines too. */
+const WARNING_PREFIX = "WARNING: ";
 
 export interface ImportTarget {
   database: string;
@@ -32,7 +34,7 @@ export interface ImportOptions {
   replace: boolean;
   skipEndCheck: boolean;
   print: (text: string) => void;
-  /** Prompts the operator before a non-empty database is overwritten. Resolves to true to proceed. */
+  /** Prompts the operator before an import that deletes data or has warnings. Resolves to true to proceed. */
   confirm: (warning: string) => Promise<boolean>;
   /** Aborts the import. Ignored once applications have been locked out of the database. */
   signal: AbortSignal;
@@ -48,7 +50,7 @@ export async function findImportTarget(
   const deployed = detectDeployedDatabaseEngine(servers.flatMap(({ files }) => files));
   if (!deployed) throw new Error("This stack has no database servers. Add `database` to it and run pulumi up.");
   const outdated = "the scripts installed on this server are too old for this import. Run pulumi up first.";
-  const script = `grep -qs IMPORT_SETUP ${SERVER_SCRIPTS_DIR}/import.sh || { echo '${outdated}' >&2; exit 1; }; ${SERVER_SCRIPTS_DIR}/backup.sh --engine ${deployed.name}`;
+  const script = `grep -qs OWN_TABLE_PREFIX ${SERVER_SCRIPTS_DIR}/import.sh || { echo '${outdated}' >&2; exit 1; }; ${SERVER_SCRIPTS_DIR}/backup.sh --engine ${deployed.name}`;
   const nodes = scopeNodesToDatabase(database, await queryBackupNodeStatuses(fleet, servers, script));
   return { database, engine: deployed.engine, nodes, hasBackups: servers.some(hasBackups) };
 }
@@ -68,9 +70,14 @@ export async function importDump(file: string, target: ImportTarget, options: Im
     const contents = `Database ${database} is not empty (tables, views and routines: ${count}).`;
     isEmpty = count === 0;
     if (!isEmpty && !options.replace) throw new Error(`${contents} Add --replace to overwrite it.`);
-    await uploadAndTestDump(file, id, target, options);
+    const hasWarnings = await uploadAndTestDump(file, id, target, options);
     // Ask last, when the operator has seen how the imported database will differ from the original.
-    if (!isEmpty) await confirmReplacement(contents, target, options);
+    const reasons = [
+      ...(hasWarnings ? ["The imported database will differ from the original; see the warnings above."] : []),
+      ...(isEmpty ? [] : describeReplacement(contents, target)),
+    ];
+    if (reasons.length > 0 && !(await options.confirm(reasons.join("\n"))))
+      throw new Error("The import was not confirmed. --yes skips the question.");
     signal.throwIfAborted();
   } catch (cause) {
     await writer.run(`import remove ${id}`);
@@ -104,29 +111,38 @@ export async function importDump(file: string, target: ImportTarget, options: Im
   print(`Imported ${file} into database ${database}. Applications can connect again.`);
 }
 
-/** Unblocks application connections to the database after an interrupted import. Returns the message to print. */
+/**
+ * Puts back the data that an interrupted import had set aside, and unblocks application connections. Returns the
+ * message to print.
+ */
 export async function unblockApplicationsAfterImport({ database, nodes }: ImportTarget): Promise<string> {
   if (!areApplicationsLockedOut(nodes)) return `Applications are not locked out of database ${database}.`;
+  await runBackupCommand(requireNodeWithRole("writer", nodes), "import undo");
   await readmitApplications(nodes);
   return `Applications can connect to database ${database} again.`;
 }
 
-async function confirmReplacement(contents: string, target: ImportTarget, { confirm }: ImportOptions): Promise<void> {
-  const warning = [
+function describeReplacement(contents: string, target: ImportTarget): string[] {
+  return [
     ...target.nodes.errors,
     `${contents} The import deletes its contents${target.hasBackups ? " after backing them up" : ", and this stack has no backups"}.`,
     "Applications are locked out while the dump is loaded.",
   ];
-  if (!(await confirm(warning.join("\n")))) throw new Error("The import was not confirmed. --yes skips the question.");
 }
 
+/** @returns whether it printed a warning */
 async function uploadAndTestDump(
   file: string,
   id: string,
   target: ImportTarget,
   options: ImportOptions,
-): Promise<void> {
-  const { print, signal, skipEndCheck } = options;
+): Promise<boolean> {
+  const { signal, skipEndCheck } = options;
+  let hasWarnings = false;
+  const print = (line: string): void => {
+    hasWarnings ||= line.startsWith(WARNING_PREFIX);
+    options.print(line);
+  };
   const writer = requireNodeWithRole("writer", target.nodes);
   const size = checkDumpFile(file);
   const adapter = target.engine.dumpFormat.createAdapter(target.database);
@@ -164,8 +180,11 @@ async function uploadAndTestDump(
     pipeline(sql, createGzip({ level: 1 }), () => undefined),
   );
   for (const [change, count] of adapter.changes) print(`  ${change} (${count})`);
-  for (const warning of adapter.warnings) print(`WARNING: ${Buffer.from(warning, "latin1").toString()}`);
+  const decode = (text: string): string => Buffer.from(text, "latin1").toString();
+  for (const note of adapter.notes) print(`NOTE: ${decode(note)}`);
+  for (const warning of adapter.warnings) print(WARNING_PREFIX + decode(warning));
   await runStep("test", adapter.databaseSetup);
+  return hasWarnings;
 }
 
 /**

@@ -18,7 +18,7 @@ export interface SqlToken {
   text: string;
 }
 
-export type DumpReport = Pick<DumpAdapter, "warnings" | "recordDumpChange">;
+export type DumpReport = Pick<DumpAdapter, "warnings" | "notes" | "recordDumpChange">;
 
 /** Just below the longest string that Node.js can hold. */
 const MAX_STATEMENT_MIB = 500;
@@ -38,8 +38,10 @@ const BYTE_ORDER_MARK = "\xef\xbb\xbf";
 export abstract class DumpAdapter {
   /** How many times each kind of change was made to the dump, keyed by the change's description. */
   readonly changes = new Map<string, number>();
-  /** The ways in which the imported database will behave differently from the original. */
+  /** What the imported database loses, or will do differently from the original. The operator must confirm these. */
   readonly warnings = new Set<string>();
+  /** Advice for the operator, about the dump or the application. */
+  readonly notes = new Set<string>();
   /** What import-ENGINE.sh needs to know before it loads the first statement. Set by {@link finish}. */
   databaseSetup = "";
   /** Whether the dump read so far ends with the dump program's completion marker. */

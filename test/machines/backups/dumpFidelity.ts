@@ -92,7 +92,25 @@ INSERT INTO visits (id, note, tag, price) VALUES (1, 'a,''b\\', x'2c27', 1234567
       assert.equal(await read(), rows);
     });
 
-    test("a backup warns about FLOAT columns, events of unknown status, row history and invalid views, and restores the rest", async () => {
+    test("a restore keeps FLOAT values, bytes that have no character, and invalid dates", async () => {
+      await execute(`SET sql_mode = ALLOW_INVALID_DATES;
+CREATE TABLE gauges (id INT PRIMARY KEY, \`a, \`\`b\` FLOAT, hidden FLOAT INVISIBLE, czech TEXT CHARSET cp1250, japanese CHAR(2) CHARSET cp932, day DATE);
+INSERT INTO gauges (id, \`a, \`\`b\`, hidden, czech, japanese, day) VALUES (1, 1234567, 3.4028234e38, x'c481', x'8790', '2024-02-31')`);
+      await restore(await runOnBackupNode("now"));
+      assert.equal(
+        await site().query("SELECT `a, ``b` + 0, hidden + 0, HEX(czech), HEX(japanese), day FROM gauges"),
+        "1234567\t3.4028234663852886e38\tC481\t8790\t2024-02-31",
+      );
+    });
+
+    test("a dump from a release that rounded FLOAT values still restores", async () => {
+      const dump = `CREATE TABLE \`t\` (\n  \`f\` float,\n  \`twice\` float GENERATED ALWAYS AS (\`f\` * 2) STORED\n); SET sql_mode = '';
+-- Dumping data for table \`t\`\nINSERT INTO \`t\` VALUES\n(0.1,0.2);\n-- ha-cluster: this dump is whole\n`;
+      await site().restore(await site().createFakeBackup(dump, "other"), { discard: true, skipTestRestore: false });
+      assert.equal(await site().query("SELECT f FROM t"), "0.1");
+    });
+
+    test("a backup warns about events of unknown status, row history and invalid views, and restores the rest", async () => {
       await execute(`CREATE TABLE meters (id INT PRIMARY KEY, total FLOAT); INSERT INTO meters VALUES (1, 1234567);
 CREATE EVENT expire ON SCHEDULE EVERY 1 HOUR DO DELETE FROM meters WHERE id = 0;
 CREATE EVENT paused ON SCHEDULE EVERY 1 HOUR DISABLE DO DELETE FROM meters;
@@ -101,9 +119,9 @@ CREATE TABLE prices (id INT PRIMARY KEY) WITH SYSTEM VERSIONING; INSERT INTO pri
 CREATE VIEW totals AS SELECT * FROM meters;
 CREATE TABLE gone (id INT PRIMARY KEY); CREATE VIEW \`old report\` AS SELECT * FROM gone; DROP TABLE gone`);
       const output = await runOnBackupNode("now");
-      for (const text of ["six digits: meters.total", "disabled: orphan", "tables: prices", "views: old report"])
+      for (const text of ["disabled: orphan", "tables: prices", "views: old report"])
         assert.match(output, new RegExp(`^WARNING: .*${text}\\. Fix: `, "m"));
-      assert.equal((await runOnBackupNode("look")).match(/^warning-app-\d .* => /gm)?.length, 4);
+      assert.equal((await runOnBackupNode("look")).match(/^warning-app-\d .* => /gm)?.length, 3);
       assert.match(await restore(output), /WARNING: .*disabled: orphan\. Fix: /);
       assert.equal(await site().query("SELECT id FROM totals"), "1");
     });

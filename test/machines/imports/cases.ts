@@ -11,6 +11,17 @@ import { Site } from "../harness/site";
 import { ImportSite } from "./importSite";
 import { SOURCES } from "./sources";
 
+const VALUES_THAT_DUMPS_LOSE = `CREATE TABLE \`it's \`\`odd\` (id INT PRIMARY KEY, total FLOAT) WITH SYSTEM VERSIONING;
+INSERT INTO \`it's \`\`odd\` VALUES (1, 1234567); UPDATE \`it's \`\`odd\` SET total = 7654321;
+CREATE TABLE remarks (id INT PRIMARY KEY, post INT, FOREIGN KEY (post) REFERENCES posts (id));
+CREATE VIEW all_notes AS SELECT doubled(id) FROM notes; ALTER DATABASE COLLATE utf8mb4_bin`;
+
+const READ_MARIADB_DATABASE = `SELECT CAST(total AS DOUBLE) FROM \`it's \`\`odd\` FOR SYSTEM_TIME ALL ORDER BY 1;
+SHOW DATABASES; SHOW CREATE DATABASE app; SHOW FULL TABLES; SHOW CREATE TABLE remarks; SHOW CREATE TABLE log;
+SHOW CREATE VIEW all_notes; SELECT * FROM all_notes; SELECT next_not_cached_value FROM numbers;
+SELECT name, definer, body, sql_mode, db_collation FROM mysql.proc WHERE db = 'app' ORDER BY 1; SELECT name, status FROM mysql.event;
+SELECT trigger_name, definer, TRIM(action_statement), sql_mode FROM information_schema.triggers WHERE trigger_schema = 'app'`;
+
 /** Imports dumps of a standalone server into three nodes. The stack has no backups until the last test. */
 export function importCases(engine: string): void {
   const source = SOURCES[engine]!;
@@ -55,6 +66,7 @@ export function importCases(engine: string): void {
   }
 
   test("a gzipped dump loads into the empty database, with identical rows on every node", async () => {
+    assert.equal(await backupSite.query("CREATE TABLE ha_cluster_sessions (id INT PRIMARY KEY)"), "");
     const printed = await runImport(gzipSync(dump), { replace: false });
     for (const change of source.changes) assert.match(printed, change);
     await assertRowsUnchanged();
@@ -96,6 +108,42 @@ export function importCases(engine: string): void {
     await assertRowsUnchanged();
   });
 
+  if (engine === "galera") {
+    const readEverything = () =>
+      Promise.all(
+        backupSite.cluster.servers.map(
+          async (server) => assertDone(await server.run(source.clusterAdminClient, READ_MARIADB_DATABASE)).stdout,
+        ),
+      );
+
+    test("a failed import keeps FLOAT values, row history and every stored object, on every node", async () => {
+      assert.equal(await backupSite.query(VALUES_THAT_DUMPS_LOSE), "");
+      const before = await readEverything();
+      assert.match(before[0]!, /^1234567\n7654321$/m);
+      await assert.rejects(runImport(smallDump(source.failsInCluster)), /has its previous data/);
+      assert.deepEqual(await readEverything(), before);
+    });
+
+    test("after the writer loses power during an import, a second failed import and --reopen keep the previous data", async () => {
+      // An event is enabled on the node that created it last.
+      assert.equal(await backupSite.query("DROP EVENT nightly"), "");
+      const before = await readEverything();
+      const writer = backupSite.machine(requireNodeWithRole("writer", (await findTarget()).nodes));
+      const findSleeper = () =>
+        writer.output(`mariadb -Ne "SELECT id FROM information_schema.processlist WHERE state = 'User sleep'"`);
+      const failure = assert.rejects(runImport(smallDump("DO SLEEP(300 * @@wsrep_on);")), /stay locked out/);
+      await until("the dump to hang", findSleeper, Boolean, { seconds: 180, intervalMs: 1000 });
+      writer.powerOff();
+      await failure;
+      await writer.powerOn();
+      await backupSite.cluster.waitForWriter();
+      await assert.rejects(runImport(smallDump(source.failsInCluster)), /previous data. Applications stay locked/);
+      await unblockApplicationsAfterImport(await findTarget());
+      assert.deepEqual(await readEverything(), before);
+      await assertRowsUnchanged();
+    });
+  }
+
   test("dumps made with other options replace the database, and the application can use and alter all objects", async () => {
     for (const command of source.variants) {
       assert.equal(await backupSite.query("CREATE TABLE leftover (id INT PRIMARY KEY)"), "");
@@ -112,7 +160,7 @@ export function importCases(engine: string): void {
           "CREATE TABLE `page views` (n INT UNIQUE); INSERT INTO `page views` VALUES (1), (2);\nCREATE TABLE tags (n INT NOT NULL UNIQUE); CREATE VIEW everything AS SELECT * FROM tags; CREATE SEQUENCE numbers NOCACHE;",
         ),
       );
-      const fixes = [...printed.matchAll(/^WARNING: .* has no primary key.*: (ALTER .*)$/gm)].map(([, fix]) => fix!);
+      const fixes = [...printed.matchAll(/^NOTE: .* has no primary key.*: (ALTER .*)$/gm)].map(([, fix]) => fix!);
       const readTables = async () =>
         (await backupSite.cluster.readStatus(await backupSite.cluster.waitForWriter())).tablesWithoutPrimaryKey;
       assert.equal(fixes.length, 1, printed);

@@ -36,6 +36,17 @@ SELECT * FROM icons WHERE sku = icon AND icon <> 'x';
 CREATE TABLE invoice (sku VARCHAR(20) PRIMARY KEY, FOREIGN KEY (sku) REFERENCES stock (sku));
 INSERT INTO invoice VALUES ('zoe'); SELECT n FROM invoice JOIN stock USING (sku); DROP TABLE invoice;`;
 
+/** Created on the cluster, with MariaDB's default sql_mode. */
+const MARIADB_OBJECTS = `CREATE TABLE meters (id INT PRIMARY KEY, total FLOAT, note TEXT DEFAULT 'it''s new', day DATE DEFAULT CURDATE());
+INSERT INTO meters (id, total) VALUES (1, 1234567);
+create trigger doubled BEFORE INSERT ON meters FOR EACH ROW
+  SET NEW.total = NEW.total * 2, NEW.note = CONCAT(NEW.note, '!') COLLATE utf8mb4_uca1400_ai_ci;
+CREATE PROCEDURE add_meter() INSERT INTO meters (id, total) VALUES (2, 4);
+CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO DELETE FROM meters WHERE id = 0;
+CREATE TABLE ha_cluster_sessions (id INT PRIMARY KEY)`;
+const READ_METERS = `BEGIN; CALL add_meter(); SELECT CAST(total AS DOUBLE), note FROM meters ORDER BY id; ROLLBACK;
+SELECT status FROM information_schema.events WHERE event_schema = DATABASE(); SHOW TABLES LIKE 'ha_cluster%';`;
+
 let site: Site;
 let target: ImportSite;
 let mysql: Machine;
@@ -68,8 +79,9 @@ before(async () => {
 });
 after(() => site.close());
 
-test("a dump with default options gets the collation of its tables, and a warning that it has no routines", async () => {
-  assert.match(await target.import(await dump("shop")), /WARNING: .*without --routines/);
+test("a dump with default options gets the collation of its tables, and a note that it has no routines", async () => {
+  const options = { confirm: () => Promise.resolve(false) };
+  assert.match(await target.import(await dump("shop"), options), /NOTE: .*without --routines/);
   assert.equal(
     await target.query("INSERT INTO archive VALUES (1, 'EMILE'); SELECT n FROM stock WHERE sku = 'emile'"),
     "2",
@@ -85,6 +97,26 @@ test("tables, triggers, views and routines give the same results as on MySQL 8",
     ),
     "Zoe",
   );
+});
+
+test("an export gives the same results on MySQL 8 and after an import, and omits ha-cluster's tables", async () => {
+  assert.equal(await target.query(`SET NAMES utf8mb4; ${MARIADB_OBJECTS}`), "");
+  const readModes = () => target.query("SELECT sql_mode FROM information_schema.routines ORDER BY routine_name");
+  const modes = await readModes();
+  assert.match(modes, /NO_AUTO_CREATE_USER/);
+  const exported = await target.cluster.servers[0]!.output(
+    "/opt/ha-cluster/backup.sh --engine galera export live | gzip -d",
+  );
+  const results = `${expected}\n1234567\tit's new\n8\tit's new!\nENABLED`;
+  assertDone(await queryMysql(`CREATE DATABASE app; USE app;\n${exported}`));
+  assert.equal(
+    assertDone(
+      await queryMysql(`USE app; SET NAMES utf8mb4 COLLATE utf8mb4_general_ci; ${QUERIES} ${READ_METERS}`),
+    ).stdout.trim(),
+    results,
+  );
+  assert.doesNotMatch(await target.import(exported), /WARNING/);
+  assert.deepEqual([await target.query(QUERIES + READ_METERS), await readModes()], [results, modes]);
 });
 
 test("a dump that doesn't fit on the disk is refused", async () => {

@@ -53,6 +53,16 @@ before(async () => {
 });
 after(() => site.close());
 
+test("an import into the empty database needs a confirmation if it loses the sort order or weakens row security", async () => {
+  const options = { replace: false, confirm: () => Promise.resolve(false) };
+  const [locale, table] = ["CREATE DATABASE shop LOCALE = 'C';", "CREATE TABLE tenants (id int);"];
+  const importLines = (...lines: string[]) =>
+    target.import([...lines, SOURCES["postgresql"]!.endMarker, ""].join("\n"), options);
+  await assert.rejects(importLines(table), /not confirmed/);
+  await assert.rejects(importLines(locale, table, "ALTER TABLE tenants ENABLE ROW LEVEL SECURITY;"), /not confirmed/);
+  assert.match(await importLines(locale, table), /^Imported /m);
+});
+
 test("an import keeps the locale, settings, revoked privileges and the schemas of extensions", async () => {
   assert.match(await target.import(await dump("--format=tar")), /WARNING: line \d+: skipped a setting .*log_statement/);
   await assertOriginalBehavior();
@@ -79,6 +89,18 @@ test("the behavior stays the same after a deployment, a backup and a restore", a
   assert.equal(await target.query("SELECT wipe()"), "");
   await target.restore(id, { discard: true, skipTestRestore: false });
   await assertOriginalBehavior();
+});
+
+test("an export is exact whatever the database's output settings, and omits ha-cluster's tables", async () => {
+  const create = `CREATE TABLE meters AS SELECT 1234567::real a, 0.1::float8 + 0.2 b, date '2026-02-01' c, interval '-1 day +2 hours' d;
+CREATE TABLE ha_cluster_sessions (id int); ALTER DATABASE app SET extra_float_digits = -3;
+ALTER DATABASE app SET datestyle = 'SQL, DMY'; ALTER DATABASE app SET intervalstyle = sql_standard`;
+  assert.equal(await target.query(create), "");
+  const exported = await target.cluster.servers[0]!.output(
+    "/opt/ha-cluster/backup.sh --engine postgresql export live | gzip -d",
+  );
+  assert.match(exported, /^1\.234567e\+06\t0\.30000000000000004\t2026-02-01\t-1 days \+02:00:00$/m);
+  assert.doesNotMatch(exported, /ha_cluster_sessions/);
 });
 
 test("a backup is restored although a child table inherited a column after its own", async () => {

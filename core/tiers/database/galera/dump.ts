@@ -118,13 +118,14 @@ class MariadbDumpAdapter extends DumpAdapter {
 
   protected finishDatabaseSetup(): string {
     if (this.lacksRoutines)
-      this.warnings.add(
+      this.notes.add(
         "the dump was made without --routines. If the database has stored procedures or functions, dump it again.",
       );
     return this.collations.finish();
   }
 
   protected rewriteStatement(tokens: SqlToken[], words: string): string {
+    removeMysqlAlternatives(tokens);
     const code = filterCodeTokens(tokens);
     if (CLIENT_COMMAND.test(words)) this.refuseClientCommand(code[0]!.text);
     const removed = REMOVED_STATEMENTS.find(([pattern]) => pattern.test(words));
@@ -161,10 +162,10 @@ class MariadbDumpAdapter extends DumpAdapter {
     collations.addImpliedNames(code);
     if (kind === "table") collations.recordTable(code);
     if (kind === "table" && words.includes(" ? JSON "))
-      this.warnings.add(
+      this.notes.add(
         "MariaDB stores and compares JSON columns as text. In queries, replace -> and ->> with JSON_EXTRACT and JSON_VALUE.",
       );
-    if (kind === "event") this.warnings.add(`event ${name} runs only where event_scheduler is on.`);
+    if (kind === "event") this.notes.add(`event ${name} runs only where event_scheduler is on.`);
     const text = joinSqlTokens(tokens);
     return viewCollation
       ? `SET @ha_cluster_collation = @@collation_connection, collation_connection = ${viewCollation}${delimiter} ${text} SET collation_connection = @ha_cluster_collation${delimiter}`
@@ -295,6 +296,14 @@ class MariadbDumpAdapter extends DumpAdapter {
       } else if (followsKeyword && (isForeign || name === sourceName)) warn(name);
     }
   }
+}
+
+/** Removes the collation for MySQL that an export writes after MariaDB's; see node/galera-portable.pl. */
+function removeMysqlAlternatives(tokens: SqlToken[]): void {
+  const COMMENT_TOKENS = 5;
+  for (let at = tokens.length - 1; at >= COMMENT_TOKENS; at--)
+    if (tokens[at]!.text === "/*!80000" && tokens[at - COMMENT_TOKENS]!.text === "/*M!100000")
+      tokens.splice(at, COMMENT_TOKENS);
 }
 
 /** Returns what a CREATE or ALTER statement defines, and the tokens after its name. */

@@ -83,7 +83,7 @@ export class DumpCollations {
         `the tables have several collations, and the dump doesn't state the database's default, so routines and new tables use ${commonest}. To keep the original, dump with --databases.`,
       );
     if (this.tableCounts.has(MYSQL_8_DEFAULT))
-      this.report.warnings.add(
+      this.report.notes.add(
         `on MariaDB, utf8mb4 without a collation means ${MARIADB_DEFAULT}. Where the application's connection settings or migrations name utf8mb4, add the collation ${MYSQL_8_DEFAULT}.`,
       );
     return `ALTER DATABASE ${option};`;

@@ -9,15 +9,22 @@
 #   replace ID [force]  while applications are locked out: replaces the database with the stored SQL, and ends the
 #                       lockout. Without `force` the database must be empty. Exit code 3: the import failed, and the
 #                       database has its previous data
+#   undo                while applications are locked out: puts back the data that an interrupted `replace` set aside
 #   remove ID           deletes the stored SQL
 #
-# import-ENGINE.sh provides ENGINE_count_schema_objects, ENGINE_import_dry_run and ENGINE_import_over_database. The SQL is untrusted: they
-# run it under an account that can write only this database, in a client whose own commands are disabled.
-# ENGINE_list_import_warnings prints one line for each problem of the imported schema, and ENGINE_import_log_kib KIB the
-# size of the transaction log that loading so much data leaves on disk. A failed dry run may write a fix to WORK/advice.
+# import-ENGINE.sh provides ENGINE_count_schema_objects, ENGINE_import_dry_run, ENGINE_import_over_database and
+# ENGINE_import_roll_back. The SQL is untrusted: they run it under an account that can write only this database, in a
+# client whose own commands are disabled. A failed dry run may write a fix to WORK/advice.
+# ENGINE_list_import_findings prints a "WARNING: " line for each thing that the imported database loses, which the
+# operator must confirm, and a "NOTE: " line for each piece of advice. ENGINE_import_log_kib KIB prints the size of the
+# transaction log that loading so much data leaves on disk.
 set -eu
 
 IMPORT_DIR=$STATE/import
+# Starts the names of the tables that ha-cluster creates in a database, for drills and for PHP's sessions. They are not
+# the application's data, so `count` and an export ignore them.
+# shellcheck disable=SC2034 # used by the engine scripts
+OWN_TABLE_PREFIX=ha_cluster_
 
 # shellcheck source=/dev/null
 . "$HERE"/import-"$ENGINE".sh
@@ -32,6 +39,7 @@ import() {
         [ "$1" = upload ] || import_dry_run
         ;;
     replace) import_over_database "${3-}" ;;
+    undo) import_undo_interrupted ;;
     remove) rm -f "$IMPORT_FILE" "$IMPORT_SETUP" ;;
     *) fail "Unknown import command: $1" ;;
     esac
@@ -92,7 +100,7 @@ import_dry_run() {
     call_backup_hook import_dry_run 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(summarize_import_error && cat "$WORK/advice" 2>/dev/null)"
     [ "$(call_backup_hook count_schema_objects)" -gt 0 ] || fail "The dump creates no table, view or routine. Check the command that wrote it."
     import_require_log_space $(($(import_scratch_kib) - empty_kib))
-    call_backup_hook list_import_warnings | sed 's/^/WARNING: /'
+    call_backup_hook list_import_findings
     trap remove_temporary_data EXIT
 }
 
@@ -119,6 +127,12 @@ import_over_database() {
     call_backup_hook end_client_lockout
     rm -f "$PARTIAL_RESTORE_MARKER" "$IMPORT_FILE" "$IMPORT_SETUP"
     trap remove_temporary_data EXIT
+}
+
+import_undo_interrupted() {
+    require_backup_lock
+    lock_server
+    call_backup_hook import_roll_back >/dev/null 2>"$WORK/errors" || fail "Cannot put back the previous data of database $DATABASE: $(summarize_import_error)"
 }
 
 # import_mark_point_of_no_return: marks the point of no return. Later failures exit with 1, not 3 (previous data intact).

@@ -203,5 +203,5 @@ for (const [engine, dump, expected] of REPORTED)
     const adapter = DATABASE_ENGINES[engine]!.dumpFormat.createAdapter("app");
     adapter.push(dump);
     adapter.finish();
-    assert.match([adapter.databaseSetup, ...adapter.warnings].join("\n"), expected);
+    assert.match([adapter.databaseSetup, ...adapter.warnings, ...adapter.notes].join("\n"), expected);
   });

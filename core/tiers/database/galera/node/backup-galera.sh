@@ -9,14 +9,21 @@ set -eu
 # Part of the backup format, so it must not change.
 TRIGGERS_SECTION_MARKER='-- ha-cluster: triggers and events'
 
-# run_mariadb_client PROGRAM ARGUMENT…: runs a MariaDB client as root, on the live database or on the temporary instance
-# that tests a restore.
+# The first line of a dump that galera-dump.pl wrote. Part of the backup format, so it must not change.
+EXACT_VALUES_HEADER='-- ha-cluster: exact values'
+# Exists if the last loaded dump lacks EXACT_VALUES_HEADER. Its rows are then compared in their rounded form.
+ROUNDED_DUMP_MARKER=$WORK/rounded-dump
+MARIADB_CLIENT_OPTIONS='--user=root --default-character-set=utf8mb4 --max-allowed-packet=1G'
+
+# Prints the socket of the live database, or of the temporary instance that tests a restore.
+galera_socket_path() { if [ -z "$IN_SCRATCH" ]; then echo /run/mysqld/mysqld.sock; else echo "$SCRATCH/socket"; fi; }
+
+# run_mariadb_client PROGRAM ARGUMENT…: runs a MariaDB client as root.
 run_mariadb_client() {
-    local program socket
-    program=$1 socket=/run/mysqld/mysqld.sock
+    local program="$1"
     shift
-    [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
-    "$program" --no-defaults --socket="$socket" --user=root --default-character-set=utf8mb4 --max-allowed-packet=1G "$@"
+    # shellcheck disable=SC2086 # one word per option
+    "$program" --no-defaults --socket="$(galera_socket_path)" $MARIADB_CLIENT_OPTIONS "$@"
 }
 
 galera_admin_query() { run_mariadb_client mariadb --connect-timeout=3 --batch --skip-column-names --execute "$1" </dev/null; }
@@ -48,11 +55,12 @@ galera_dataset_id() {
 # galera_wait_for_replication: waits until this node has applied every write that any node has acknowledged.
 galera_wait_for_replication() { galera_admin_query 'SET SESSION wsrep_sync_wait = 1; SELECT 1 FROM mysql.db LIMIT 1' >/dev/null; }
 
-galera_prepare_dump() {
+galera_read_event_states() {
     [ -n "$IN_SCRATCH" ] || galera_wait_for_replication || return 1
     EVENT_STATES=$([ -n "$IN_SCRATCH" ] || galera_list_event_states | grep -xE '[0-9a-f]+=(EN|DIS)ABLED' | xargs)
-    galera_list_dump_warnings "$1" >"$DUMP_WARNINGS"
 }
+
+galera_prepare_dump() { galera_read_event_states && { galera_list_history_warning "$1" && galera_list_object_warnings "$1"; } >"$DUMP_WARNINGS"; }
 
 galera_dump() {
     galera_prepare_dump "$1" || return 1
@@ -74,15 +82,16 @@ invalid_views_query() {
 
 # Dumps a database without LOCK TABLES statements or transactions over 2 GiB, neither of which Galera supports.
 galera_dump_objects() {
-    local database="$1" broken_views name
+    local database="$1" dump_rows=galera_dump_exactly broken_views name
     broken_views=$(galera_admin_query "$(invalid_views_query "$database")") || return 1
     set -- --single-transaction --skip-dump-date
     while IFS= read -r name; do [ -z "$name" ] || set -- "$@" --ignore-table="$database.$name"; done <<END
 ha_cluster_drill
 $broken_views
 END
+    if [ -e "$ROUNDED_DUMP_MARKER" ]; then dump_rows='run_mariadb_client mariadb-dump --hex-blob'; else echo "$EXACT_VALUES_HEADER"; fi
     galera_dump_database_collation "$database" && galera_dump_definers "$database" &&
-        galera_dump_with_long_timeout "$@" --routines --skip-triggers --hex-blob --skip-add-locks --skip-disable-keys --no-autocommit=0 "$database" &&
+        $dump_rows "$@" --routines --skip-triggers --skip-add-locks --skip-disable-keys --no-autocommit=0 "$database" </dev/null &&
         echo "$TRIGGERS_SECTION_MARKER" &&
         run_mariadb_client mariadb-dump "$@" --no-data --no-create-info --triggers --events "$database" </dev/null >"$WORK/triggers" &&
         galera_apply_event_states "$database" <"$WORK/triggers"
@@ -101,29 +110,23 @@ galera_apply_event_states() {
     ' -- -database="$1" -states="$EVENT_STATES"
 }
 
-# galera_dump_with_long_timeout ARGUMENT…: runs mariadb-dump with a net_write_timeout that outlasts a stalled repository.
-# mariadb-dump cannot set session variables, so the global value is raised until the dump prints its first line.
-galera_dump_with_long_timeout() {
-    local timeout line
-    rm -f "$WORK/dumped"
-    timeout=$(galera_admin_query "SELECT @@GLOBAL.net_write_timeout; SET GLOBAL net_write_timeout = GREATEST(@@GLOBAL.net_write_timeout, $REPOSITORY_STALL_SECONDS)") || return 1
-    { run_mariadb_client mariadb-dump "$@" </dev/null && : >"$WORK/dumped"; } | {
-        IFS= read -r line || :
-        galera_admin_query "SET GLOBAL net_write_timeout = $timeout" && printf '%s\n' "$line" && cat
-    } && [ -e "$WORK/dumped" ]
+# galera_dump_exactly ARGUMENT…: runs mariadb-dump through galera-dump.pl, with a timeout that outlasts a stalled repository.
+galera_dump_exactly() {
+    # shellcheck disable=SC2086 # one word per option
+    "$HERE/galera-dump.pl" "$(galera_socket_path)" "$WORK/dump-socket" "$REPOSITORY_STALL_SECONDS" $MARIADB_CLIENT_OPTIONS "$@" </dev/null
 }
 
-# galera_list_dump_warnings DB: prints the lines for DUMP_WARNINGS.
-galera_list_dump_warnings() {
+# galera_list_history_warning DB: prints a line for DUMP_WARNINGS, if any.
+galera_list_history_warning() {
+    galera_admin_query "SELECT CONCAT('a dump omits the history of these system-versioned tables: ', GROUP_CONCAT(table_name SEPARATOR ', '), ' => set backup.method to physical')
+        FROM information_schema.tables WHERE table_schema = '$1' AND table_type = 'SYSTEM VERSIONED' HAVING COUNT(*) > 0"
+}
+
+# galera_list_object_warnings DB: prints the lines for DUMP_WARNINGS that are about events and views.
+galera_list_object_warnings() {
     galera_admin_query "
-        SELECT CONCAT('a dump rounds these FLOAT columns to six digits: ', GROUP_CONCAT(table_name, '.', column_name SEPARATOR ', '),
-                ' => change them to DOUBLE, or set backup.method to physical')
-            FROM information_schema.columns WHERE table_schema = '$1' AND data_type = 'float' AND numeric_scale IS NULL
-            AND table_name NOT IN (SELECT table_name FROM information_schema.views WHERE table_schema = '$1') HAVING COUNT(*) > 0;
         SELECT CONCAT('these events are enabled on no reachable node, so a restore leaves them disabled: ', GROUP_CONCAT(name SEPARATOR ', '), ' => run ALTER EVENT name ENABLE, or DISABLE')
             FROM mysql.event WHERE db = '$1' AND status = 'SLAVESIDE_DISABLED' AND NOT LOCATE($EVENT_ID_SQL, '$EVENT_STATES') HAVING COUNT(*) > 0;
-        SELECT CONCAT('a dump omits the history of these system-versioned tables: ', GROUP_CONCAT(table_name SEPARATOR ', '), ' => set backup.method to physical')
-            FROM information_schema.tables WHERE table_schema = '$1' AND table_type = 'SYSTEM VERSIONED' HAVING COUNT(*) > 0;
         SELECT CONCAT('a dump omits these invalid views: ', GROUP_CONCAT(table_name SEPARATOR ', '), ' => repair or drop them')
             FROM ($(invalid_views_query "$1")) invalid HAVING COUNT(*) > 0"
 }
@@ -148,9 +151,11 @@ galera_list_dump_omissions() {
 # Raises max_allowed_packet, because a dumped row can be twice its original size. A session keeps the limit that it
 # started with, so the client resets the global limit as soon as it connects.
 galera_load_dump() {
-    local limit
+    local header limit
+    IFS= read -r header || :
+    if [ "$header" = "$EXACT_VALUES_HEADER" ]; then rm -f "$ROUNDED_DUMP_MARKER"; else : >"$ROUNDED_DUMP_MARKER"; fi
     limit=$(galera_admin_query 'SELECT @@GLOBAL.max_allowed_packet; SET GLOBAL max_allowed_packet = 1073741824') || return 1
-    if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$TRIGGERS_SECTION_MARKER\$/,\$d"; fi |
+    { printf '%s\n' "$header" && if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$TRIGGERS_SECTION_MARKER\$/,\$d"; fi; } |
         if grep -qs '^enforce_storage_engine ' "$GALERA_DYNAMIC_CONFIG"; then "$HERE/galera-innodb.sh"; else cat; fi |
         run_mariadb_client mariadb --binary-mode --skip-reconnect --init-command="SET GLOBAL max_allowed_packet = $limit" --skip-print-query-on-error "$1"
 }
@@ -222,6 +227,7 @@ galera_kill_owner_sessions() {
 }
 
 galera_end_client_lockout() {
+    galera_import_forget_rollback
     if [ -n "$OWNER" ]; then galera_admin_query "ALTER USER '$OWNER'@'%' ACCOUNT UNLOCK"; else galera_admin_query "DROP ROLE IF EXISTS ha_cluster_shut_$DATABASE"; fi
     sql_sync_users_or_warn
 }

@@ -10,20 +10,12 @@ galera_export_dump() {
         set -- -- "$DATABASE" "$@"
     else
         set -- --routines --events "$DATABASE"
-        galera_admin_query "SELECT 'ha_cluster_drill' UNION ($(invalid_views_query "$DATABASE"))" >"$WORK/ignored" || return 1
+        galera_admin_query "SELECT table_name FROM information_schema.tables WHERE table_schema = '$DATABASE' AND table_name RLIKE '^$OWN_TABLE_PREFIX'
+            UNION ($(invalid_views_query "$DATABASE"))" >"$WORK/ignored" || return 1
         while IFS= read -r name; do set -- --ignore-table="$DATABASE.$name" "$@"; done <"$WORK/ignored"
-        galera_dump_database_collation "$DATABASE" || return 1
+        galera_dump_database_collation "$DATABASE" >"$WORK/collation" && "$HERE/galera-portable.pl" "$DATABASE" <"$WORK/collation" || return 1
     fi
-    { galera_dump_with_long_timeout --single-transaction --hex-blob --skip-add-locks --skip-disable-keys --no-autocommit=0 "$@" 2>"$WORK/mariadb-dump" && : >"$WORK/complete"; } |
-        galera_apply_event_states "$DATABASE" | remove_cluster_names && [ -e "$WORK/complete" ] && return
+    { galera_dump_exactly --single-transaction --skip-add-locks --skip-disable-keys --no-autocommit=0 "$@" 2>"$WORK/mariadb-dump" && : >"$WORK/complete"; } |
+        galera_apply_event_states "$DATABASE" | "$HERE/galera-portable.pl" "$DATABASE" && [ -e "$WORK/complete" ] && return
     galera_report_dump_failure
-}
-
-# Filter that removes the names that another server may lack: the definers, whose place the loading account takes, and
-# the database's name where mariadb-dump adds it.
-remove_cluster_names() {
-    # shellcheck disable=SC2016 # the backticks quote MariaDB identifiers
-    perl -spe 's{^(CREATE|/\*!50013|/\*!\d+ CREATE\*/ /\*!\d+) DEFINER=(?:`[^`]*`)+(?:@(?:`[^`]*`)+)?}{$1};
-        s{^ALTER DATABASE \K`$database` (?=CHARACTER SET )}{};
-        s{^  `.* DEFAULT \(?nextval\(\K`$database`\.}{}' -- -database="$DATABASE"
 }

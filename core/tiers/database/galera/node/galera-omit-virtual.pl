@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 # Filter that removes the values of virtual columns from the output of mariadb-dump, before its rows are checksummed.
-# MariaDB computes those values on every read, so they differ between two dumps if they use a function such as NOW().
+# Only dumps of earlier releases have them. MariaDB computes those values on every read, so they differ between two dumps
+# if they use a function such as NOW().
 use strict;
 use warnings;
 

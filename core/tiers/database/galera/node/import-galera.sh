@@ -3,55 +3,45 @@
 set -eu
 
 . "$HERE/galera-primary-keys.sh"
+. "$HERE/import-galera-rollback.sh"
 
 galera_count_schema_objects() {
     galera_admin_query "SET SESSION wsrep_sync_wait = @@wsrep_on;
-        SELECT (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = '$DATABASE' AND table_name <> 'ha_cluster_drill')
+        SELECT (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = '$DATABASE' AND table_name NOT RLIKE '^$OWN_TABLE_PREFIX')
         + (SELECT COUNT(*) FROM mysql.proc WHERE db = '$DATABASE') + (SELECT COUNT(*) FROM mysql.event WHERE db = '$DATABASE')"
 }
 
-galera_list_import_warnings() {
+galera_list_import_findings() {
     galera_admin_query "$(galera_missing_primary_keys_query "= '$DATABASE'")" |
-        sed 's/.*/table & has no primary key, so a large DELETE or UPDATE on it stalls all writes. Add one: ALTER TABLE & '"$GALERA_ADD_PRIMARY_KEY_SQL/"
+        sed 's/.*/NOTE: table & has no primary key, so a large DELETE or UPDATE on it stalls all writes. Add one: ALTER TABLE & '"$GALERA_ADD_PRIMARY_KEY_SQL/"
 }
 
 galera_import_log_kib() { if [ -e "$BACKUP_SETTINGS" ] && logs_are_archived; then echo "$1"; else echo 0; fi; }
 
 galera_import_dry_run() { chmod 711 "$SCRATCH" && galera_load_imported_dump 'Scratch instance'; }
 
-# MariaDB cannot rename a database, so the previous data is dumped to a local file and reloaded if the import fails.
 galera_import_over_database() {
-    local previous error was_partial
-    previous=$IMPORT_DIR/previous-$DATABASE.sql.gz was_partial=
+    local error was_partial=''
     [ ! -e "$PARTIAL_RESTORE_MARKER" ] || was_partial=yes
-    # After an interrupted import, the saved dump is the only complete copy of the previous data.
-    if [ -n "$was_partial" ] && [ -e "$previous" ]; then was_partial=; else galera_import_save_previous_data "$previous"; fi
-    : >"$PARTIAL_RESTORE_MARKER"
-    sync "$previous" "$PARTIAL_RESTORE_MARKER"
     import_mark_point_of_no_return
-    if galera_load_imported_dump "Database $DATABASE" >/dev/null 2>"$WORK/errors"; then
-        rm "$previous"
+    : >"$PARTIAL_RESTORE_MARKER"
+    sync "$PARTIAL_RESTORE_MARKER"
+    if ! galera_import_set_data_aside >/dev/null 2>"$WORK/errors"; then
+        error="Cannot set the current data aside on $(uname -n): $(summarize_import_error)"
+    elif ! galera_load_imported_dump "Database $DATABASE" >/dev/null 2>"$WORK/errors"; then
+        error="The dump failed on $(uname -n): $(summarize_import_error)"
+    else
+        galera_import_drop_previous_data
         return
     fi
-    error="The dump failed on $(uname -n): $(summarize_import_error)"
-    log "The import failed. Reloading the previous data."
-    { galera_drop_database "$DATABASE" && galera_create_database "$DATABASE" && gzip -dc "$previous" | galera_load_dump "$DATABASE"; } >/dev/null 2>"$WORK/errors" ||
-        fail "$error
-Reloading the previous data also failed: $(summarize_import_error)
-The previous data is in $previous on $(uname -n)."
-    backup_print_dump_warnings
+    log "The import failed. Putting the previous data back."
+    galera_import_roll_back >/dev/null 2>"$WORK/errors" || fail "$error
+Putting the previous data back also failed: $(summarize_import_error)
+To try that again, run: ha-cluster import --reopen --database $DATABASE"
+    DUMP_WARNINGS=$WORK/object-warnings backup_print_dump_warnings
     [ -n "$was_partial" ] || rm "$PARTIAL_RESTORE_MARKER"
-    rm "$previous"
     trap 'rm -f "$IMPORT_FILE"; remove_temporary_data; exit 3' EXIT
     fail "$error"
-}
-
-# galera_import_save_previous_data FILE: dumps the current database to FILE, so that a failed import can be rolled back.
-galera_import_save_previous_data() {
-    { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_save_dump "$1" ||
-        fail "Cannot save the current data on $(uname -n): the disk is too small. Enlarge it, in a cloud with a larger \`database.flavor\`."
-    [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(summarize_import_error)
-Repair or drop the object that the error names, then run the import again."; }
 }
 
 # galera_load_imported_dump LABEL: recreates the database from the stored SQL.
@@ -60,8 +50,7 @@ Repair or drop the object that the error names, then run the import again."; }
 # dedicated one for an additional database. That account is unlocked only until the session is open, and the database
 # does not exist during that time.
 galera_load_imported_dump() (
-    account=${OWNER:-ha_cluster_import_$DATABASE} password='' socket=/run/mysqld/mysqld.sock
-    [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
+    account=${OWNER:-ha_cluster_import_$DATABASE} password='' socket=$(galera_socket_path)
     if [ -z "$OWNER" ]; then
         password=$(import_random_token)
         printf '%s\n' "$(galera_create_user_sql "$account"); ALTER USER '$account'@'%' IDENTIFIED BY '$password';

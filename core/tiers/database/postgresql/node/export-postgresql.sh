@@ -15,7 +15,7 @@ postgresql_export_dump() (
     : >"$DUMP_WARNINGS"
     print_export_preamble >"$WORK/preamble" || exit 1
     if [ $# -eq 0 ]; then
-        set -- --exclude-table=ha_cluster_drill
+        set -- --exclude-table="*.$OWN_TABLE_PREFIX*"
         print_database_settings >>"$WORK/preamble" || exit 1
     else
         select_exported_tables "$@" || exit 1

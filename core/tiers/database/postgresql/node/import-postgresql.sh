@@ -9,19 +9,19 @@ PG_REPLACED_DATABASE=ha_cluster_replaced
 
 postgresql_count_schema_objects() {
     postgresql_has_database "$DATABASE" || { echo 0 && return; }
-    postgresql_query_untrusted_db "$DATABASE" <<'SQL'
-SELECT count(*) FROM (SELECT tableoid AS catalog_id, oid AS object_id, relnamespace FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relname <> 'ha_cluster_drill'
-    UNION ALL SELECT tableoid, oid, pronamespace FROM pg_proc) objects JOIN pg_namespace ON oid = relnamespace WHERE nspname !~ '^(pg_|information_schema$)'
+    postgresql_query_untrusted_db "$DATABASE" <<SQL
+SELECT count(*) FROM (SELECT tableoid AS catalog_id, oid AS object_id, relnamespace FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relname !~ '^$OWN_TABLE_PREFIX'
+    UNION ALL SELECT tableoid, oid, pronamespace FROM pg_proc) objects JOIN pg_namespace ON oid = relnamespace WHERE nspname !~ '^(pg_|information_schema\$)'
     AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = catalog_id AND objid = object_id AND deptype = 'e')
 SQL
 }
 
-postgresql_list_import_warnings() {
-    sed -n 's/^psql:<stdin>:\([0-9]*\): WARNING: */line \1: /p' "$WORK/errors"
+postgresql_list_import_findings() {
+    sed -n 's/^psql:<stdin>:\([0-9]*\): WARNING: */WARNING: line \1: /p' "$WORK/errors"
     postgresql_query_untrusted_db "$DATABASE" <<'SQL'
-SELECT format('the application owns table %s, so it bypasses its row security. To apply the policies, run: ALTER TABLE %1$s FORCE ROW LEVEL SECURITY', oid::regclass)
+SELECT format('WARNING: the application owns table %s, so it bypasses its row security. To apply the policies, run: ALTER TABLE %1$s FORCE ROW LEVEL SECURITY', oid::regclass)
     FROM pg_class WHERE relrowsecurity AND NOT relforcerowsecurity;
-SELECT format('even read-only users can run %s with its owner''s rights. To prevent that, run: REVOKE ALL ON ROUTINE %1$s FROM PUBLIC', oid::regprocedure)
+SELECT format('WARNING: even read-only users can run %s with its owner''s rights. To prevent that, run: REVOKE ALL ON ROUTINE %1$s FROM PUBLIC', oid::regprocedure)
     FROM pg_proc WHERE prosecdef AND proowner <> 'postgres'::regrole AND prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)
     AND has_function_privilege('public', oid, 'EXECUTE')
 SQL
@@ -68,6 +68,9 @@ postgresql_import_over_database() {
     postgresql_admin_query "BEGIN; ALTER DATABASE \"$DATABASE\" RENAME TO $PG_REPLACED_DATABASE; ALTER DATABASE $PG_IMPORT_DATABASE RENAME TO \"$DATABASE\"; COMMIT"
     postgresql_drop_import_leftovers
 }
+
+# The previous data stays in place until the new database replaces it, so there is nothing to put back.
+postgresql_import_roll_back() { postgresql_drop_import_leftovers; }
 
 postgresql_drop_import_leftovers() {
     postgresql_admin_query "SET client_min_messages = error; DROP DATABASE IF EXISTS $PG_IMPORT_DATABASE WITH (FORCE);
