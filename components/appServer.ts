@@ -4,6 +4,7 @@ import { renderFloatingIpRules } from "../core/render/nftables";
 import { canRegisterHooks } from "./canRegisterHooks";
 import { selectVipFloatingIps } from "./floatingIpProbes";
 import { declareInternalServer, type InternalServerArgs } from "./internalServer";
+import type { Machine } from "./machines/machine";
 import { reportCommandWarnings } from "./remote";
 
 /**
@@ -20,6 +21,8 @@ interface AppServerArgs extends InternalServerArgs<PlannedAppServer> {
 export class AppServer extends pulumi.ComponentResource {
   /** Completes when the application passes its health check. */
   readonly done: pulumi.Resource;
+  readonly node: PlannedAppServer;
+  readonly machine: Machine;
 
   constructor(name: string, args: AppServerArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:AppServer", name, {}, pulumi.mergeOptions(opts, { transformations: addGuardHooks(args) }));
@@ -42,6 +45,8 @@ export class AppServer extends pulumi.ComponentResource {
     // The state keeps the output of the last push, so report it only in the run that brings the release.
     if (release && !change.serversWithRelease.includes(args.node.id)) reportCommandWarnings(done);
     this.done = done;
+    this.node = args.node;
+    this.machine = machine;
     this.registerOutputs({ serverId: machine.id, internal: args.node.internal });
   }
 }

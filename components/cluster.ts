@@ -16,6 +16,7 @@ import { waitForOldConnections, pushTransitionalConfigs } from "./transitions";
 import type { ClusterContext, PrerequisiteResources } from "./context";
 import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission";
 import { DatabaseServer } from "./databaseServer";
+import { checkElectionPorts } from "./electionPorts";
 import { GroupIsolation } from "./groupIsolation";
 import { removeOldSshKeys } from "./login";
 import { LoadBalancer } from "./loadBalancer";
@@ -132,7 +133,14 @@ export class Cluster extends pulumi.ComponentResource {
     for (const { finishTransition } of balancers) if (finishTransition) finished = [finishTransition(finished)];
 
     const keyRemovals: pulumi.Resource[] = [];
-    const everything = [...machines.shared, ...balancers, ...databases, ...stores, ...apps];
+    const everything = [
+      ...machines.shared,
+      ...balancers,
+      ...databases,
+      ...stores,
+      ...apps,
+      ...checkElectionPorts(apps, finished),
+    ];
     if (machines instanceof OwnedMachines) {
       const allServers = [...balancers, ...databases, ...stores, ...apps];
       const revoked = revokeOldPasswords(context, machines, balancers, parent, [...databases, ...stores, ...apps]);

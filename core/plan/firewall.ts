@@ -3,6 +3,7 @@ import { ACME_SHARE_PORT } from "./acme";
 import { RELEASE_TRANSFER_PORT, type Spec } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import { getDatabaseEngine, databasePortsOf } from "../tiers/database/engines";
+import { canWriteOnBothSides } from "../tiers/database/witness";
 import { METRICS_PORT, HAPROXY_PEERS_PORT } from "./haproxy";
 import { RELAY_VXLAN_PORT } from "./relay";
 import { planVipAddressPairs } from "./addressPairs";
@@ -205,6 +206,9 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
       tcp(clients.port, balancers, clients.why),
       tcp(status.port, balancers, status.why),
       tcp(status.port, databases, "a node asks the others before it restarts"),
+      ...(hasElections && canWriteOnBothSides(database!)
+        ? [tcp(status.port, apps, "tie-breaker for scheduled jobs")]
+        : []),
       ...nodes.map(({ port, protocol, why }) => ({ ...tcp(port, databases, why), protocol })),
       ...(spec.backup ? backupProxyFlows() : []),
       ping,

@@ -18,10 +18,7 @@ print_job_runs() {
 # Prints each ADDRESS:PORT that job elections need and that does not respond.
 print_unreachable_job_endpoints() {
     # shellcheck disable=SC2016 # expanded by the inner shell
-    HERE=/opt/ha-cluster timeout 10 sh -c '. $HERE/common.sh && . $HERE/job-election.sh
-        job_list_unreachable_balancers &
-        job_read_peer_states | sed -n "s/ unreachable\$/:$AGENT_PORT/p"
-        wait' </dev/null 2>/dev/null || :
+    HERE=/opt/ha-cluster timeout 10 sh -c '. $HERE/common.sh && . $HERE/job-election.sh && job_list_unreachable_endpoints' </dev/null 2>/dev/null || :
 }
 
 print_role_sections() {

@@ -16,6 +16,11 @@ export function renderWitnessFiles(cluster: DatabaseCluster): ConfigFile[] {
   ];
 }
 
+/** Whether both datacenters can keep a writable node after losing their link, by replicating through the witness. */
+export function canWriteOnBothSides(cluster: DatabaseCluster): boolean {
+  return cluster.witness !== undefined && getDatabaseEngine(cluster).writerSelection === "sticky";
+}
+
 /**
  * Returns the quorum witness daemon that a server's configuration files define, or undefined if the server is not a
  * witness.

@@ -215,6 +215,21 @@ test("a server that reaches only one of three load balancers runs no job, and ve
   await isolated.output("nft delete table ip partition");
 });
 
+test("while port 920 is blocked, a job runs on no server, and the check of `pulumi up` names the port", async () => {
+  const [first, second] = [machines[0]!, APP_GROUP[1].internal];
+  const checkPorts = () => first.run(`/opt/ha-cluster/check-election-ports.sh ${second}`);
+  assertDone(await checkPorts());
+  await outputOnAll(
+    "nft 'table ip blocked { chain input { type filter hook input priority -20; tcp dport 920 drop; }; }'",
+  );
+  const results = await outputOnAll(`HERE=/opt/ha-cluster; . $HERE/common.sh; . $HERE/job-election.sh
+    mkdir -p /run/app-jobs/blocked; (win_job_election blocked 1 /run/app-jobs/blocked/claimed && echo won) 2>&1 || :`);
+  const { code, stderr } = await checkPorts();
+  await outputOnAll("nft delete table ip blocked");
+  for (const result of results) assert.match(result, /Skipped .* does not answer on port 920/);
+  assert.deepEqual([code, stderr.includes(`no response from ${second}:920.`)], [1, true]);
+});
+
 test("simultaneous elections have exactly one winner", async () => {
   for (let occurrence = 1; occurrence <= 10; occurrence++) {
     const results = await outputOnAll(`HERE=/opt/ha-cluster; . $HERE/common.sh; . $HERE/job-election.sh

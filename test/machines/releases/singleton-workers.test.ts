@@ -141,7 +141,7 @@ test("a server hands it over when it leaves service, and when its election is ki
 test("it stays where it is while its server loses only its peers", async () => {
   const [holder, count] = [await waitForHolder(), readRuns().length];
   await cutOff(holder, `ip saddr { ${listOthers(holder).map(getAddress).join(", ")} }`);
-  for (const app of listOthers(holder)) await waitForStandby(app, /load balancers still reach/);
+  for (const app of listOthers(holder)) await waitForStandby(app, /still running does not answer/);
   await reconnect(holder);
   for (const app of listOthers(holder)) await waitForStandby(app, /the worker runs on/);
   assert.deepEqual([await waitForHolder(), readRuns().length], [holder, count]);

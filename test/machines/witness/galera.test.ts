@@ -12,6 +12,12 @@ import { until } from "../../../clients/poll";
 const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common, waitUntilNotWritable } =
   registerWitnessTests("galera", (site) => new TestDatabaseCluster(site, "galera", {}, WITH_WITNESS));
 
+test("exactly one node reports that it is the first member, which breaks a tie in the election for a job", async () => {
+  const count = (at: number) =>
+    on(at, `/opt/ha-cluster/ask.sh http ${cluster().address(at)} 9200 / | grep -cx 'first member' || :`);
+  assert.deepEqual((await Promise.all(DATABASES.map(count))).sort(), ["0", "1"]);
+});
+
 test("manual recovery loses no writes when a database and the witness fail and only the database returns", async (t) => {
   await keepsWrites(t, async () => {
     powerOff(0, WITNESS);

@@ -61,6 +61,7 @@ describe("resource graph of applications on existing hosts", () => {
         archive: { kind: "tar", kib: 12, packed },
       };
       const planned = addReleasePathsToPlan(stack("web1", "web2", "web3"), { app });
+      for (const node of planned.appServers) node.jobs = { tick: { schedule: "@daily", command: "true" } };
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
@@ -91,13 +92,22 @@ describe("resource graph of applications on existing hosts", () => {
     assert.deepEqual(waits.get("lb-dc2-copy"), ["lb-dc3-config"]);
   });
 
+  test("each host tests its peers' election port once all hosts and load balancers are deployed", () => {
+    assert.match(
+      String(inputs.get("app-web1-election-ports")!["create"]),
+      /check-election-ports\.sh( 198\.51\.100\.3[23]){2}$/,
+    );
+    for (const name of ["app-web3-config", "lb-dc1-config"])
+      assert.ok(waits.get("app-web1-election-ports")!.includes(name), name);
+  });
+
   test("only application files are pushed, and adoption saves the original of every pushed path", () => {
     const paths = [...String(inputs.get("app-web1-config")!["stdin"]).matchAll(/^==> (\/\S+) /gm)].map(
       ([, path]) => path!,
     );
     assert.deepEqual(
       paths.filter(
-        (path) => !/^\/(etc\/ha-cluster|etc\/app|srv\/app)\/|\/app[^/]*(\.service|\.socket)|gunicorn/.test(path),
+        (path) => !/^\/(etc\/ha-cluster|etc\/app|srv\/app)\/|\/app[^/]*\.(service|socket|timer)|gunicorn/.test(path),
       ),
       [],
     );

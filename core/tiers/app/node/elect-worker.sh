@@ -22,27 +22,12 @@ TAKEOVER_SECONDS=25
 election=worker_$1 unit=app-worker-$1.service
 markers=/run/app-jobs/$election
 
-# Whether a load balancer's health check still reaches one of the peers that this server can't.
-is_unreachable_peer_alive() {
-    local peer names endpoint
-    names=$(for peer in $(job_peers_reporting unreachable); do setting $JOB_SETTINGS "NAME_$peer"; done | paste -s -d '|')
-    [ -n "$names" ] || return 1
-    for endpoint in $(setting $JOB_SETTINGS BALANCERS); do
-        "$HERE/ask.sh" http "${endpoint%:*}" "${endpoint#*:}" '/metrics?scope=server' 3 2>/dev/null |
-            grep -E "^haproxy_server_status\{.*server=\"($names)\"(,state=\"(UP|DRAIN|NOLB)\")?\} 1" &
-    done | grep -q .
-}
-
 # Prints why this server can't tell whether a peer runs the worker, if it can't.
 describe_uncertainty() {
     if ! wait_for 5 systemctl -q is-active app-agent; then
         echo "app-agent is not running. Run: ha-cluster verify --repair"
-    elif [ -n "$(job_peers_reporting not-a-peer)" ]; then
-        echo "some servers of the group do not list this one as a member. If no deployment is in progress, run: pulumi up"
-    elif [ -n "$(job_peers_reporting unreachable)" ] && ! has_election_majority; then
-        echo "this server is partitioned from a peer and from the majority of the cluster."
-    elif [ ! -e "$markers/running" ] && [ -z "$holder" ] && is_unreachable_peer_alive; then
-        echo "a peer that the load balancers still reach does not answer on port $AGENT_PORT. Run: ha-cluster verify"
+    elif ! job_describe_lost_membership | grep . && [ ! -e "$markers/running" ] && [ -z "$holder" ]; then
+        job_describe_hidden_peer
     fi
 }
 

@@ -8,6 +8,7 @@
 #                        With ?DIGEST before ?KEY, the library folder is omitted if it has that checksum
 #   POST /build/PATH?KEY the build record of that release; see build-record.sh
 #   POST /time           the time of the running release's files, in plain text; see file-times.sh
+#   GET /alive           shows an election that this server is running; see job-election.sh
 #   GET /                the running release, unencrypted and compressed with gzip, for peers with older scripts
 #
 # KEY is an age(1) public key that the peer has generated for this request.
@@ -79,6 +80,7 @@ request=$(timeout 5 "$0" hear) || exit 0
 
 grep -qsxF -e "${REMOTE_ADDR:-nobody}" $APP_PEERS_FILE ||
     send_error '403 Forbidden' "${REMOTE_ADDR:-nobody} is no neighbour of this server ($APP_PEERS_FILE)"
+case $request in 'GET /alive '*) send_error '200 OK' alive ;; esac
 release=$(readlink -e $APP_ROOT/current) || send_error '503 Service Unavailable' "no release runs here: $APP_ROOT/current leads nowhere"
 [ ! -e /etc/ha-cluster/asset-folders ] || case $request in
 'POST /assets '*) exec python3 "$HERE/bridge-assets.py" send ;;

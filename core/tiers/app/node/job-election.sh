@@ -1,5 +1,6 @@
 #!/bin/sh
-# Elects the server that runs one occurrence of a scheduled job. Sourced after common.sh, also by elect-worker.sh.
+# Elects the server that runs one occurrence of a scheduled job, by rules that elect-worker.sh shares. Sourced after
+# common.sh.
 #
 # Each server's app-agent.pl reports its job state to its peers. A server first publishes a claim and then reads its
 # peers' claims, so of two competing servers at least one sees the other. The address that sorts first wins a tie.
@@ -7,6 +8,8 @@
 set -eu
 
 JOB_SETTINGS=/etc/ha-cluster/job-settings # see ../render/jobs.ts
+PEER_RELEASE_PORT=9201 # see give-release.sh
+LEADER_STATUS_LINE='first member' # protocol token, printed by the database's status service
 # The script installer also loads this file on a new server, where these files do not exist yet.
 OWN_ADDRESS=$(setting /etc/ha-cluster/app.env LISTEN_ADDRESS 2>/dev/null) || :
 AGENT_PORT=$(setting $JOB_SETTINGS AGENT_PORT 2>/dev/null) || :
@@ -18,7 +21,7 @@ win_job_election() {
     # Without the agent, peers cannot see this server's claim.
     wait_for 5 systemctl -q is-active app-agent || fail "Skipped on this server: app-agent is not running. Run: ha-cluster verify --repair"
     wait_for 40 run_election_round "$@" || status=$?
-    [ $status -ne 1 ] || fail "Skipped on this server: the election did not finish within 40 s. Run: ha-cluster verify"
+    [ $status -ne 1 ] || fail "Skipped on this server: ${ELECTION_OBSTACLE:-the election did not finish within 40 s. Run: ha-cluster verify}"
     return $status
 }
 
@@ -31,17 +34,18 @@ run_election_round() {
         log "Skipped: the previous run has not finished on $(job_peers_reporting "running $job")."
         return 2
     fi
-    if [ -n "$(job_peers_reporting not-a-peer)" ]; then
-        log "Skipped on this server: some servers of the group do not list it as a member. If no deployment is in progress, run: pulumi up"
+    ELECTION_OBSTACLE=$(job_describe_lost_membership)
+    if [ -n "$ELECTION_OBSTACLE" ]; then
+        log "Skipped on this server: $ELECTION_OBSTACLE"
         return 2
     fi
-    if [ -n "$(job_peers_reporting unreachable)" ]; then
-        if ! reaches_half_of_balancers; then
-            log "Skipped on this server: it is partitioned from a peer and from most load balancers."
-            return 2
-        fi
-        JOB_PEERS=$(job_peers_reporting peer)
+    # The load balancers need a few seconds to notice that a peer has died, so this only postpones the decision.
+    ELECTION_OBSTACLE=$(job_describe_hidden_peer)
+    if [ -n "$ELECTION_OBSTACLE" ]; then
+        rm -f "$claim_file"
+        return 1
     fi
+    JOB_PEERS=$(job_peers_reporting peer)
     job_advance_claim "$job" "$claim_file"
 }
 
@@ -87,26 +91,64 @@ read_peer_agent() {
     return 1
 }
 
-# Whether at least half of the load balancers respond. If they do, an unreachable peer is assumed to be down. Otherwise
-# this server is assumed to be partitioned.
-reaches_half_of_balancers() {
-    [ $((2 * $(job_list_unreachable_balancers | wc -l))) -le "$(setting $JOB_SETTINGS BALANCERS | wc -w)" ]
+# Prints why this server may run nothing, given JOB_PEER_STATES, if it is not among the servers that hold elections.
+job_describe_lost_membership() {
+    if [ -n "$(job_peers_reporting not-a-peer)" ]; then
+        echo "some servers of the group do not list this one as a member. If no deployment is in progress, run: pulumi up"
+    elif [ -n "$(job_peers_reporting unreachable)" ] && ! has_election_majority; then
+        echo "this server is partitioned from a peer and from the majority of the cluster."
+    fi
 }
 
-# Like reaches_half_of_balancers, but never true on both sides of a partition. A tie, as between two datacenters, goes to
-# the side with the database, or else to the side with the first load balancer.
+# Prints why this server may start nothing, if an unreachable peer is alive. That peer's claims are hidden.
+job_describe_hidden_peer() {
+    ! is_unreachable_peer_alive || echo "a peer that is still running does not answer on port $AGENT_PORT. Run: ha-cluster verify"
+}
+
+# Whether such a peer answers on another port, or passes a load balancer's health check.
+is_unreachable_peer_alive() {
+    local peers peer names endpoint
+    peers=$(job_peers_reporting unreachable)
+    [ -n "$peers" ] || return 1
+    names=$(for peer in $peers; do setting $JOB_SETTINGS "NAME_$peer"; done | paste -s -d '|')
+    {
+        for peer in $peers; do "$HERE/ask.sh" status "$peer" $PEER_RELEASE_PORT /alive 3 "$OWN_ADDRESS" | grep -v ^none & done
+        for endpoint in $(setting $JOB_SETTINGS BALANCERS); do
+            "$HERE/ask.sh" http "${endpoint%:*}" "${endpoint#*:}" '/metrics?scope=server' 3 2>/dev/null |
+                grep -E "^haproxy_server_status\{.*server=\"($names)\"(,state=\"(UP|DRAIN|NOLB)\")?\} 1" &
+        done
+    } | grep -q .
+}
+
+# Whether this server is on the side of a partition that reaches most load balancers, or that wins the tie.
 has_election_majority() {
-    local balancers unreachable margin database
+    local balancers unreachable margin
     balancers=$(setting $JOB_SETTINGS BALANCERS) unreachable=$(job_list_unreachable_balancers)
     margin=$(($(echo "$balancers" | wc -w) - 2 * $(echo "$unreachable" | wc -w)))
     [ $margin -le 0 ] || return 0
     [ $margin -eq 0 ] || return 1
-    database=$(setting /etc/ha-cluster/app.env DATABASE_HOST)
-    if [ -n "$database" ]; then
-        "$HERE/ask.sh" greets "$database" "$(setting /etc/ha-cluster/app.env DATABASE_PORT)" 3
+    ! leads_database || return 0
+    # Without a witness, a tie stops the database on both sides, until the operator declares one of them lost.
+    [ -z "$(setting $JOB_SETTINGS WITNESS)" ] && [ "$(echo "$unreachable" | grep -cxF "${balancers%% *}")" -eq 0 ]
+}
+
+# Whether the database works on this side of a partition. If its nodes can stay connected through the witness, so that it
+# works on both, LEADER_ENDPOINTS lists their status services, and only one of those prints LEADER_STATUS_LINE.
+leads_database() {
+    local endpoints endpoint database
+    endpoints=$(setting $JOB_SETTINGS LEADER_ENDPOINTS) database=$(setting /etc/ha-cluster/app.env DATABASE_HOST)
+    if [ -n "$endpoints" ]; then
+        for endpoint in $endpoints; do "$HERE/ask.sh" http "${endpoint%:*}" "${endpoint#*:}" / 3 2>/dev/null & done | grep -qxF "$LEADER_STATUS_LINE"
     else
-        [ "$(echo "$unreachable" | grep -cxF "${balancers%% *}")" -eq 0 ]
+        [ -n "$database" ] && "$HERE/ask.sh" greets "$database" "$(setting /etc/ha-cluster/app.env DATABASE_PORT)" 3
     fi
+}
+
+# Prints each ADDRESS:PORT that elections need and that does not respond.
+job_list_unreachable_endpoints() {
+    job_list_unreachable_balancers &
+    job_read_peer_states | sed -n "s/ unreachable\$/:$AGENT_PORT/p"
+    wait
 }
 
 # Prints ADDRESS:PORT for each unreachable load balancer. A refused connection counts as reachable.

@@ -5,6 +5,8 @@ import { quoteSystemdArgument } from "../../../base/shell";
 import { METRICS_PORT } from "../../../plan/haproxy";
 import type { Plan } from "../../../plan/plan";
 import type { AppServer } from "../../../plan/servers";
+import type { DatabaseCluster } from "../../database/cluster";
+import { canWriteOnBothSides } from "../../database/witness";
 import { HAPROXY_AGENT_PORT } from "../agent";
 import { getAppRuntime } from "../runtimes";
 import { APP_RESOURCE_LIMITS } from "./environment";
@@ -52,11 +54,26 @@ SyslogLevel=notice
  * Each `PROPERTY` line is a systemd directive for the transient unit that runs a job's command. Each `NAME_` line gives
  * the name under which the load balancers know a server.
  */
-function renderJobSettings({ loadBalancers, appServers }: Plan, node: AppServer): string {
-  const { group, singletonWorkers } = node;
-  const members = singletonWorkers ? appServers.filter((server) => server.group === group) : [];
+function renderJobSettings({ loadBalancers, appServers, database }: Plan, node: AppServer): string {
+  const members = appServers.filter(({ group }) => group === node.group);
   const balancers = loadBalancers.map(({ internal }) => `${internal}:${METRICS_PORT}`).sort();
-  return `AGENT_PORT=${HAPROXY_AGENT_PORT}
-BALANCERS=${balancers.join(" ")}
-${members.map(({ internal, hostname }) => `NAME_${internal}=${hostname}\n`).join("")}${(renderSystemdSandbox(getAppRuntime(node).sandboxOverrides) + APP_RESOURCE_LIMITS).replaceAll(/^.+/gm, "PROPERTY=$&")}`;
+  return [
+    `AGENT_PORT=${HAPROXY_AGENT_PORT}\n`,
+    `BALANCERS=${balancers.join(" ")}\n`,
+    database && !node.host ? renderTieBreakerSettings(database) : "",
+    ...members.map(({ internal, hostname }) => `NAME_${internal}=${hostname}\n`),
+    (renderSystemdSandbox(getAppRuntime(node).sandboxOverrides) + APP_RESOURCE_LIMITS).replaceAll(
+      /^.+/gm,
+      "PROPERTY=$&",
+    ),
+  ].join("");
+}
+
+/** See has_election_majority in job-election.sh. */
+function renderTieBreakerSettings(database: DatabaseCluster): string {
+  if (!database.witness) return "";
+  const endpoints = canWriteOnBothSides(database)
+    ? database.nodes.map(({ address }) => `${address}:${database.statusPort}`)
+    : [];
+  return `WITNESS=${database.witness.address}\nLEADER_ENDPOINTS=${endpoints.join(" ")}\n`;
 }

@@ -36,6 +36,7 @@ STATUS_DATA_VERSION='upgraded to' # followed by the MariaDB version that last up
 STATUS_STREAMING='streams with' # the node offers state transfers by mariadb-backup; followed by "tls=STEP"
 STATUS_HAS_DISK_SPACE='room is left' # read only by earlier releases
 STATUS_WITNESS_VOTES='witness votes'
+STATUS_FIRST_MEMBER='first member' # true of one node; breaks a tie in the elections of job-election.sh
 STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_membership_view
 STATUS_LAST_WRITER='wrote last'
 STATUS_ROLE='role' # followed by "writer" on the node that receives the clients

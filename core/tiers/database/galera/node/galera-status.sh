@@ -11,6 +11,7 @@
 #   - that the load balancers send clients to this node
 #   - the status of scheduled events (for backups)
 #   - that a witness is a member
+#   - that no other database node precedes this one among the members
 #   - after a power failure, the last view and whether this node was the writer
 #
 #   galera-status.sh [all]    all: standard input is the listening socket, which galera-watch.pl takes over
@@ -32,11 +33,11 @@ done
 values=$(
     exec timeout 2 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --connect-timeout=2 --batch --skip-column-names 2>/dev/null <<SQL
 SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_ready', 'wsrep_cluster_status',
-    'wsrep_cluster_state_uuid', 'wsrep_local_state_uuid', 'wsrep_last_committed', 'wsrep_incoming_addresses')
+    'wsrep_cluster_state_uuid', 'wsrep_local_state_uuid', 'wsrep_last_committed', 'wsrep_incoming_addresses', 'wsrep_local_index')
 SQL
 ) || values=
 
-comment='' ready='' component='' cluster_uuid='' local_uuid='' seqno='' members=''
+comment='' ready='' component='' cluster_uuid='' local_uuid='' seqno='' members='' index=''
 while read -r name value; do
     case $name in
     wsrep_local_state_comment) comment=$value ;;
@@ -46,6 +47,7 @@ while read -r name value; do
     wsrep_local_state_uuid) local_uuid=$value ;;
     wsrep_last_committed) seqno=$value ;;
     wsrep_incoming_addresses) members=$value ;;
+    wsrep_local_index) index=$value ;;
     esac
 done <<VALUES
 $values
@@ -110,6 +112,9 @@ fi
 # Only a witness has an empty entry in wsrep_incoming_addresses.
 case $mode,$members, in primary*,,*) text="$text
 $STATUS_WITNESS_VOTES" ;; esac
+leading_witnesses=${members%%[!,]*}
+[ $mode != primary ] || [ "$index" != ${#leading_witnesses} ] || text="$text
+$STATUS_FIRST_MEMBER"
 if { [ -z "$values" ] || [ $mode = outvoted ]; } && [ -s $GVWSTATE ]; then
     text="$text
 $STATUS_VIEW $(history_last_membership_view)"
