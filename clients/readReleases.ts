@@ -28,6 +28,7 @@ import {
   type PackedArchive,
   type Release,
 } from "../core/tiers/app/release";
+import { describeUnsharedUploads, mustShareUploads } from "../core/tiers/app/uploadFolders";
 
 /** The application releases recorded in the Pulumi state. */
 export interface DeployedReleases {
@@ -151,6 +152,9 @@ export async function readReleases(
       (isDeployed ? result.warnings : result.problems).push(
         ...checkProjectFiles(path, found.entries, isFolder ? file : undefined),
       );
+      const paths = !isDeployed && group.some(mustShareUploads) ? found.entries.map((entry) => entry.path) : [];
+      const uploads = describeUnsharedUploads(paths, settings);
+      if (uploads) result.problems.push({ path, ...uploads });
     }
   }
   return result;

@@ -20,6 +20,7 @@ import { withNovaFaults } from "./cloud/serverFailures";
 import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
 import { warnIrreversibleUpgrade } from "./checks/images";
 import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
+import { checkServerData, listDataOverSsh } from "./checks/serverData";
 import { checkSshAgent } from "./checks/sshAgent";
 import { queryPortSecurity } from "./checks/queryPortSecurity";
 import { warnAllocationPoolOverlap } from "./checks/allocationPools";
@@ -66,6 +67,7 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
     ...(isRecoveryRun ? [] : await checkCloudResources(plan, deployed, changeWithFaults, openCloudSession)),
   ]);
   if (!options.isReadOnly) await runChecksOnServers(stack, change);
+  failOnProblems(await checkServerData(change, deployed, { ...options, ...intent }, listDataOverSsh(stack, options)));
 
   const history = await checkRunHistory(deployed, stack.name, options.overwriteRun, openCloudSession);
   const newAddresses = newExternalAddresses(plan, deployed, change);

@@ -4,7 +4,7 @@ import { formatShortCommit } from "../core/diff/author";
 import { listServers } from "../core/plan/plan";
 import { DerivedSecrets } from "../core/secrets/derive";
 import { DEPLOY_SETTINGS_FILE } from "../core/tiers/app/deployKeys";
-import type { ValidatedClusterChange } from "./checkChange";
+import type { DeploymentHistoryCheck } from "./checks/runHistory";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import type { RecordedSshConnection } from "../core/state/inventory";
@@ -15,11 +15,11 @@ import { getHostConnection } from "./hosts/existing";
  * Takes the operation lock while the checks run, and holds it until the program exits, which is after the last step.
  * The lock is not a resource, because that would show as a change in every preview.
  */
-export async function lockCluster(
+export async function lockCluster<Checked extends { history: DeploymentHistoryCheck }>(
   stack: LoadedStack,
   options: RunOptions,
-  checks: Promise<ValidatedClusterChange>,
-): Promise<ValidatedClusterChange> {
+  checks: Promise<Checked>,
+): Promise<Checked> {
   if (options.isReadOnly || options.isLockHeld) return checks;
   let servers: LockServer[];
   try {

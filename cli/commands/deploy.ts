@@ -63,7 +63,7 @@ async function deploy(options: DeployOptions, path: string): Promise<number> {
       if (errors.length === 0)
         return printAndReturnExitCode(`Deployed ${release} in ${process.uptime().toFixed(1)} s`, 0);
       return printAndReturnExitCode(
-        `Deployed ${release}, except to these servers:\n${errors.join("\n")}\nThey keep their old release. Deploy again when they are back.`,
+        `Deployed ${release}, except to these servers:\n${errors.join("\n")}\nThey catch up when they are back.`,
         1,
       );
     } catch (error) {

@@ -74,7 +74,7 @@ async function rebuildAndReport(
     const release = await rebuildRelease(servers, rotation, { hasPeers: results.length > 1, force });
     if (errors === "") return printAndReturnExitCode(`Deployed ${release}`, 0);
     return printAndReturnExitCode(
-      `Deployed ${release}, except to these servers:\n${errors}\nThey keep the old build. Rebuild again when they are back.`,
+      `Deployed ${release}, except to these servers:\n${errors}\nThey catch up when they are back.`,
       1,
     );
   } catch (error) {

@@ -13,6 +13,7 @@ import { type DeployedMachine, readDeployedCluster, openSshToDeployedServers } f
 import { describeMissingServers } from "../../operations/deploy/connectToGroup";
 import { listWithDeployKey } from "../../operations/deploy/deployRequests";
 import { DeployStepError, withDeploySessions } from "../../operations/deploy/deploySession";
+import { completeRollout, type RolloutServer } from "../../operations/deploy/rollOutRelease";
 import { formatReleasesJson } from "../jsonOutput";
 import { addStackOptions, jsonOption, openSelectedStack } from "../options";
 import { printAndReturnExitCode } from "../runCommand";
@@ -55,7 +56,7 @@ function runWithDeployKey({ to, json, ...selection }: ReleaseOptions): Promise<n
     if (to === undefined)
       return printReleases([...(await Promise.all(connection.servers.map(listWithDeployKey))), ...errors], json);
     return withDeploySessions(connection.servers, (sessions) =>
-      switchRelease(sessions, errors, to, connection.rotation, ({ run }, release) => run(`switch ${release}`)),
+      switchRelease(sessions, errors, to, connection.rotation),
     );
   });
 }
@@ -82,13 +83,19 @@ async function runWithStack(options: ReleaseOptions): Promise<number> {
       (deployed.sshAccess.jumpHosts ?? []).map((name) => () => fleet.runOrThrow(name, SHOW_ROTATION_COMMAND)),
       (text) => console.error(`warning: ${text}`),
     );
-    return await switchRelease(servers, errors, options.to, rotation, async ({ name }, release) => {
-      const script = `${SERVER_SCRIPTS_DIR}/switch-release.sh ${release}`;
+    const runStep = async (name: string, step: string): Promise<string> => {
+      const script = `${SERVER_SCRIPTS_DIR}/switch-release.sh ${step.startsWith("switch ") ? step.slice("switch ".length) : `--${step}`}`;
       const { code, stdout, stderr } = await fleet.run(name, script, { seconds: RELEASE_SWITCH_TIMEOUT_SECONDS });
       const output = (stderr + stdout).trim();
       if (code !== 0) throw new DeployStepError(`${name}: ${output}`);
       return output;
-    });
+    };
+    const sessions = servers.map((each) => ({
+      ...each,
+      isUnsettled: false,
+      run: (step: string) => runStep(each.name, step),
+    }));
+    return await switchRelease(sessions, errors, options.to, rotation);
   };
   if (options.to === undefined) return await listOrSwitch();
   return await withOperationLock(stack, deployed, ["release", options.to], listOrSwitch);
@@ -111,19 +118,19 @@ async function listReleases(fleet: SshClient, { name }: DeployedMachine): Promis
   return code === 0 ? parseServerReleases(name, stdout) : `${name}: ${stderr.trim() || `ssh exited with code ${code}`}`;
 }
 
-/** Switches each server to an application release in turn, skipping servers that are unreachable or lack it. */
-async function switchRelease<Server extends ServerReleases & { isUnsettled?: boolean }>(
-  reachable: readonly Server[],
+/** Switches each server to an application release in turn, leaving those that are unreachable or lack it to catch up. */
+async function switchRelease(
+  reachable: readonly RolloutServer[],
   errors: readonly string[],
   target: string,
   rotation: RotationReader,
-  switchServer: (server: Server, release: string) => Promise<string>,
 ): Promise<number> {
   const selection = planReleaseSwitch(target, reachable);
   if (typeof selection === "string")
     return printAndReturnExitCode(`Nothing was changed: ${selection}\n${formatReleases(reachable)}`, 1);
   const { release, servers, missingOn } = selection;
-  for (const server of await rotation.sortUnhealthyFirst(reachable.filter((each) => servers.includes(each)))) {
+  const switching = reachable.filter((each) => servers.includes(each));
+  for (const server of await rotation.sortUnhealthyFirst(switching)) {
     if (server.running === release && !server.isUnsettled) {
       console.log(`${server.name}: already runs ${release}`);
       continue;
@@ -132,21 +139,19 @@ async function switchRelease<Server extends ServerReleases & { isUnsettled?: boo
     if (risk !== undefined) console.error(`warning: ${risk}`);
     interruptSignal.throwIfAborted();
     try {
-      console.log(`${server.name}: ${await switchServer(server, release)}`);
+      console.log(`${server.name}: ${await server.run(`switch ${release}`)}`);
     } catch (error) {
       if (!(error instanceof DeployStepError)) throw error;
       return printAndReturnExitCode(`${error.message}\nThe remaining servers were not changed.`, 1);
     }
   }
+  await completeRollout(switching, release);
   const skipped = [
-    ...missingOn.map(({ name, running }) => `${name} does not have this release, and still runs ${running}`),
-    ...errors.map((error) => `${error}; this server may run a different release when it comes back`),
+    ...missingOn.map(({ name }) => `${name} does not have this release, and now copies it from a peer`),
+    ...errors.map((error) => `${error}; this server catches up when it is back`),
   ];
   if (skipped.length === 0) return 0;
-  return printAndReturnExitCode(
-    `${skipped.join("\n")}\nTo take a server out of rotation, run: ha-cluster server drain NAME`,
-    1,
-  );
+  return printAndReturnExitCode(`${skipped.join("\n")}\nTo see what each server runs: ha-cluster release`, 1);
 }
 
 function formatReleases(servers: readonly ServerReleases[]): string {

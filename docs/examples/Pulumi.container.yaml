@@ -8,6 +8,7 @@ config:
       migrate: bin/rails db:prepare
       connectionUrls: true
       static: { /assets: rails/public/assets }
+      disposable: [rails/storage] # to keep Active Storage's files on disk, make it `shared` instead
       secrets:
         REGISTRY_PASSWORD: { secure: "v1:…" }
         SECRET_KEY_BASE: { secure: "v1:…" }

@@ -7,6 +7,7 @@ import { createPrivateFolder } from "../../clients/privateFolder";
 import type { DeploySettings } from "../../core/tiers/app/deployKeys";
 import { normalizeReleasePath } from "../../core/tiers/app/options";
 import { RELEASE_JAR_NAME } from "../../core/tiers/app/release";
+import { describeUnsharedUploads } from "../../core/tiers/app/uploadFolders";
 import { unpackArchive } from "./unpackArchive";
 
 /** A release on the deployer's machine. */
@@ -40,6 +41,8 @@ export async function readLocalRelease(
     const { dependencies } = settings;
     if (dependencies !== undefined && !paths.includes(normalizeReleasePath(dependencies)))
       throw new Error(`it lacks ${dependencies}, the group's \`dependencies\`. Give the application's top folder`);
+    const uploads = settings.folders && describeUnsharedUploads(paths, settings.folders);
+    if (uploads) throw new Error(`it ${uploads.cause}. Ask the operator to ${uploads.hint}`);
     return {
       folder,
       excludedPaths: listExcludedPaths(folder, paths),

@@ -47,6 +47,20 @@ export async function rollOutRelease(rollout: ReleaseRollout, rotation: Rotation
     const position = servers.length > 1 && server === ordered.at(-1) ? "last" : "";
     await runStep(server, `deploy ${releases.get(server)!} ${position}`, `switched to ${releases.get(server)!}`);
   }
+  // During an interrupted upgrade, the same files can have two names.
+  const [release, ...others] = new Set(releases.values());
+  if (others.length === 0) await completeRollout(servers, release!);
+}
+
+/** Tells the servers that all reachable ones run the release, so that the others catch up when they are back. */
+export async function completeRollout(
+  servers: readonly Pick<RolloutServer, "catchesUp" | "run">[],
+  release: string,
+): Promise<void> {
+  await runOnAll(
+    servers.filter(({ catchesUp }) => catchesUp),
+    ({ run }) => run(`complete ${release}`),
+  );
 }
 
 /** A server without a platform builds for itself, because of `buildOnEachServer` or its older scripts. */

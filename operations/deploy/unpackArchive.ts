@@ -48,7 +48,7 @@ async function unpackZip(file: string, folder: string): Promise<void> {
 }
 
 async function copyJar(file: string, folder: string, jar: string): Promise<void> {
-  // Reading an entry verifies its checksum, which Java does not.
+  // Reading an entry verifies its checksum, which the JVM does not.
   for await (const { body } of readZipEntries(file)) await hashStream(body);
   if (join(folder, jar).startsWith(`${folder}/`)) cpSync(file, join(folder, jar), { dereference: true });
 }

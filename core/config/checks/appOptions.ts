@@ -151,6 +151,14 @@ function* checkPaths(group: Group): Generator<GroupProblem> {
     else if (shared)
       yield { key, cause: `is already writable, because ${quote(shared)} is shared`, hint: "remove this entry" };
   }
+  for (const [index, folder] of (group.disposable ?? []).entries()) {
+    if (folder === undefined) continue;
+    const key = ["disposable", index];
+    const problem = findReleasePathProblem(folder);
+    const shared = findEnclosingFolder(folder, group.shared);
+    if (problem) yield { key, ...problem };
+    else if (shared) yield { key, cause: `is kept, because ${quote(shared)} is shared`, hint: "remove this entry" };
+  }
 }
 
 function findEnclosingFolder(path: string, folders: readonly (string | undefined)[] = []): string | undefined {

@@ -24,8 +24,9 @@ export function* checkMayDestroy(draft: PartialStackFile, stack: string): Genera
   }
 }
 
-/** `mayDelete` may list only database servers, stores and shared storage that have been removed from the stack file. */
-function* checkMayDelete({ mayDelete, datacenters, stores, storage }: PartialStackFile): Generator<Problem> {
+/** `mayDelete` may list only what holds data, and has been removed from the stack file or is about to be recreated. */
+function* checkMayDelete(draft: PartialStackFile): Generator<Problem> {
+  const { mayDelete, mayReplace, datacenters, stores, storage } = draft;
   for (const [index, id] of (mayDelete ?? []).entries()) {
     const name = /^db-(.+)$/.exec(id ?? "")?.[1];
     if (id === undefined) continue;
@@ -44,10 +45,17 @@ function* checkMayDelete({ mayDelete, datacenters, stores, storage }: PartialSta
           cause: `allows deleting ${id}, but it is still listed in \`stores\``,
           hint: `remove this entry; it is only needed for the update that removes \`${id}\``,
         };
+    } else if (/^(?!db-|lb-).+-.+-\d+$/.test(id)) {
+      if (listAppServerIds(draft).includes(id) && !mayReplace?.includes(id))
+        yield {
+          path,
+          cause: `allows deleting the files on ${id}, but that server is neither removed nor in \`mayReplace\``,
+          hint: "remove this entry; it is only needed for the update that deletes the server",
+        };
     } else if (name === undefined) {
       yield {
         path,
-        cause: `${quote(id)} is not a database server or a store; other servers are deleted without confirmation when you remove them from the stack file`,
+        cause: `${quote(id)} is not a database server, an application server or a store; other servers are deleted without confirmation when you remove them from the stack file`,
         hint: "use the ID of a database server, for example db-dc3, or remove this entry",
       };
     } else if (servingDatacenterNames(datacenters).includes(name)) {
@@ -61,19 +69,11 @@ function* checkMayDelete({ mayDelete, datacenters, stores, storage }: PartialSta
 }
 
 /** `mayReplace` may list only servers that the stack file defines. */
-function* checkMayReplace({
-  mayReplace,
-  datacenters,
-  appServers,
-  stores,
-  storage,
-}: PartialStackFile): Generator<Problem> {
+function* checkMayReplace(draft: PartialStackFile): Generator<Problem> {
+  const { mayReplace, datacenters, stores, storage } = draft;
   if (!datacenters) return;
   const nonAppIds = [...nonAppServerIds({ datacenters, stores, storage }).keys()];
-  const appIds = sortedEntries(appServers).flatMap(([group, servers]) =>
-    appServerIds(group, servers, servingDatacenterNames(datacenters)),
-  );
-  const ids = [...nonAppIds, ...appIds];
+  const ids = [...nonAppIds, ...listAppServerIds(draft)];
   for (const [index, id] of (mayReplace ?? []).entries()) {
     if (id === undefined || ids.includes(id)) continue;
     const suggestion = findClosestMatch(id, ids);
@@ -83,4 +83,10 @@ function* checkMayReplace({
       hint: suggestion === undefined ? "use a server ID, for example lb-dc1" : `did you mean \`${suggestion}\`?`,
     };
   }
+}
+
+function listAppServerIds({ appServers, datacenters }: PartialStackFile): string[] {
+  return sortedEntries(appServers).flatMap(([group, servers]) =>
+    appServerIds(group, servers, servingDatacenterNames(datacenters)),
+  );
 }

@@ -572,8 +572,8 @@ export const stackFileSchema = z
       .default([])
       .register(docs, {
         description:
-          "A list of the database servers (`db-dc3`), stores (by their key in `stores`) and shared storage (`storage`) that `pulumi up` may delete, together with their data",
-        limits: "the server's datacenter, the store or the storage must no longer be in the stack file",
+          "A list of the database servers (`db-dc3`), [application servers](runtimes.md#what-is-deleted) (`app-dc3-1`), stores (by their key in `stores`) and shared storage (`storage`) that `pulumi up` may delete, together with their data",
+        limits: "no longer in the stack file, or an application server in `mayReplace`",
       }),
     mayReplace: z
       .array(text("a server ID", "lb-dc1"))

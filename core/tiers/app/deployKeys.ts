@@ -1,4 +1,5 @@
 import type { AppOptions } from "./options";
+import type { GroupFolders } from "./uploadFolders";
 
 /** The account that deploy keys log in to; see deploy-account.sh. */
 export const DEPLOY_USER = "ha-deploy";
@@ -12,4 +13,6 @@ export interface DeploySettings extends Pick<AppOptions, "dependencies" | "exclu
   /** The internal addresses of all servers of the group. */
   addresses: string[];
   hasMigration: boolean;
+  /** Present if the group's servers must share their uploads. */
+  folders?: GroupFolders;
 }

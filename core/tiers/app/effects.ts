@@ -63,6 +63,10 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
     "reload",
     "Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release. Only an image restarts, one server at a time",
   ),
+  "appServers.<name>.disposable": defineStackKeyEffect(
+    "reload",
+    "Nothing restarts. The next release starts without the files in an added folder, and pruning deletes them",
+  ),
   "appServers.<name>.rotateLogs": defineStackKeyEffect("reload", "Nothing restarts"),
   "appServers.<name>.static.<name>": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.exclude": defineStackKeyEffect(

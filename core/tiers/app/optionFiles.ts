@@ -12,9 +12,11 @@ export const APP_PACKAGES_FILE = "/etc/ha-cluster/app-packages";
 /** Exists if one server of the group builds a release, and the others copy that build; see share-build.sh. */
 export const SHARED_BUILDS_FILE = "/etc/ha-cluster/build-once";
 
+export const WRITABLE_FOLDERS_FILE = "/etc/ha-cluster/writable-folders";
+
 /** Renders the files from which the server scripts read the group's packages, build, entry point and writable folders. */
 export function renderAppOptionFiles(group: ProxySettings): ConfigFile[] {
-  const { dependencies, packageIndex, build, packages = [], writable = [] } = group;
+  const { dependencies, packageIndex, build, packages = [], writable = [], disposable = [] } = group;
   const installer = findDependencyInstaller(group);
   const index = packageIndex === undefined ? "" : new URL(packageIndex).href;
   const entryPoint = ENTRY_POINT_KEYS.find((key) => group[key] !== undefined);
@@ -37,7 +39,8 @@ export function renderAppOptionFiles(group: ProxySettings): ConfigFile[] {
     [SHARED_BUILDS_FILE]: hasBuildStep(group) && !group.buildOnEachServer ? ["yes"] : [],
     "/etc/ha-cluster/entry-point": entryPoint ? [`${entryPoint}=${group[entryPoint]!}`] : [],
     "/etc/ha-cluster/document-root": group.documentRoot === undefined ? [] : [normalizeReleasePath(group.documentRoot)],
-    "/etc/ha-cluster/writable-folders": sortUnique(writable.map(normalizeReleasePath)),
+    [WRITABLE_FOLDERS_FILE]: sortUnique(writable.map(normalizeReleasePath)),
+    "/etc/ha-cluster/disposable-folders": sortUnique(disposable.map(normalizeReleasePath)),
   };
   return Object.entries(linesByPath)
     .filter(([, lines]) => lines.length > 0)

@@ -95,7 +95,16 @@ export const appOptionsSchema = z.object({
     .optional()
     .register(docs, {
       description:
-        "A list of folders in the release that the application may write to. Each server and each release has its own copy",
+        "A list of folders in the release that the application [may write to](runtimes.md#writable-folders). Each server has its own copy, which survives a release, except for caches",
+      limits: "not inside a `shared` folder",
+    }),
+  disposable: z
+    .array(text("the path of a folder in the release", "storage/app"))
+    .register(fieldDescriptions, { what: "a list of folders", example: "[storage/app]" })
+    .optional()
+    .register(docs, {
+      description:
+        "A list of folders [whose files may be lost](runtimes.md#uploads). They need not be shared, start afresh in each release, and are deleted without asking",
       limits: "not inside a `shared` folder",
     }),
   rotateLogs: booleanSchema().optional().register(docs, {

@@ -16,6 +16,8 @@ export interface ServerReleases {
   platform?: string;
   /** Set if the group's variables have changed since the running release was built. */
   hasStaleBuild?: true;
+  /** Set if the server can record a complete rollout, for its peers to catch up with. */
+  catchesUp?: true;
   /** The origins of the releases from `ha-cluster deploy`, by release. Absent if there are none. */
   origins?: Record<string, ReleaseOrigin>;
 }
@@ -49,6 +51,7 @@ export function parseServerReleases(name: string, text: string): ServerReleases 
     ...(inStackFile !== undefined && { inStackFile }),
     ...(platform !== undefined && { platform }),
     ...(/^stale$/m.test(text) && { hasStaleBuild: true }),
+    ...(/^catches-up$/m.test(text) && { catchesUp: true }),
   };
 }
 

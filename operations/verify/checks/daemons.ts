@@ -14,6 +14,7 @@ import { isSingletonWorker } from "./workers";
 import { findStoreOfServer } from "../../../core/tiers/store/stores";
 import { detectWitnessDaemon } from "../../../core/tiers/database/witness";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent";
+import { CATCH_UP_DAEMON } from "../../../core/tiers/app/catchUp";
 import { PROXY_UNIT } from "../../../core/tiers/app/proxy/proxyFiles";
 import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage";
 import { ACCESS_LOG_SERVICE } from "../../../core/plan/accessLog";
@@ -89,6 +90,7 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${APP_RELEASE_SOCKET_UNIT}`,
     },
     HAPROXY_AGENT_DAEMON,
+    CATCH_UP_DAEMON,
     {
       unit: TICKLE_SERVICE,
       runMode: "always",

@@ -63,6 +63,7 @@ describe("a WordPress site with MyISAM tables moves onto docs/examples/Pulumi.wo
       .delete("services.wordpress.healthCheck")
       .delete("appServers.wordpress.shared")
       .set("appServers.wordpress.writable", ["wp-content/uploads"])
+      .set("appServers.wordpress.disposable", ["wp-content/uploads"])
       .set("appServers.wordpress.jobs.cron.schedule", "* * * * *");
     stack = await openExampleStack(file, folder.path);
     await stack.up();

@@ -148,6 +148,28 @@ test("a folder that is relative to the working directory is refused", async () =
   assert.match(text, /Write opt\/shop\/log in the stack file/);
 });
 
+test("with several servers, a new image is refused until its volume is shared or disposable", async () => {
+  const dockerfile = describeShop("v3", "VOLUME /app/data /tmp");
+  const pid = await app.readMainPid();
+  assert.match((await deploy(dockerfile, SHOP_KEYS)).text, /keeps its data in opt\/shop\/data, so each server/);
+  assert.equal(await app.readMainPid(), pid);
+  assertDone(await deploy(dockerfile, { ...SHOP_KEYS, disposable: ["app/data"] }));
+});
+
+test("on a single server, a volume's files survive, and other written files are kept when they are pruned", async (t) => {
+  app.hasPeers = false;
+  t.after(() => (app.hasPeers = true));
+  const deployVersion = async (page: string, migrate = "true") =>
+    assertDone(await deploy(describeShop(page, "VOLUME /app/data"), { ...SHOP_KEYS, migrate }));
+  await deployVersion("v4");
+  await execInImage("mkdir -p data/a data/cache && echo upload | tee data/a/file data/cache/page stray log/file");
+  await deployVersion("v5", "echo migrated >>data/a/file");
+  assert.equal(await execInImage("cat data/*/* log/file; test ! -e stray"), "upload\nmigrated\nupload");
+  await deployVersion("v6");
+  assert.equal(await app.request("/data/a/file"), "upload\nmigrated");
+  assert.equal(await app.machine.output("grep -rl ^upload$ /srv/app/kept | cut -d / -f 6-"), "opt/shop/stray");
+});
+
 test("a folder that becomes shared keeps its files, sees a late mount, and can be unshared", async () => {
   await installFakeNfs(app.machine);
   const keys = { static: { "/uploads": "app/uploads" }, keepReleases: 2 };

@@ -24,6 +24,8 @@ export const DEFAULT_HEALTH_CHECK = { services: { web: { https: 443, certificate
 export class AppUnderTest {
   /** Other top-level keys of the stack file, such as {@link DEFAULT_HEALTH_CHECK}. */
   stack: RawStack = {};
+  /** Whether its group has other servers, none of which is running. */
+  hasPeers = true;
   /** The size of the last archive that was uploaded. */
   uploadedKib = 0;
 
@@ -70,7 +72,7 @@ export class AppUnderTest {
         "app-server",
         "files",
         bundleFiles([
-          ...appFiles({ ...node, release: release.path }, spec.services),
+          ...appFiles({ ...node, release: release.path, ...(!this.hasPeers && { neighbours: [] }) }, spec.services),
           // See installFakeNfs.ts.
           ...renderSharedFolderFiles(node, { storage: { vip: "198.51.100.201" } }),
         ]),

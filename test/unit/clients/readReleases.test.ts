@@ -295,3 +295,15 @@ test("the preview names an image's digest, and an unreachable registry blocks on
   assert.deepEqual([kept.problems, kept.releases["app"]!.path], [[], "releases/shop-1"]);
   assert.match(kept.warnings[0]!.cause, /so the servers keep releases\/shop-1/);
 });
+
+test("with several servers, a new release must share its upload folder or declare it disposable", async () => {
+  writeFiles("laravel", { artisan: "", "vendor/a/b/wp-includes/version.php": "" });
+  const listCauses = async (keys: object, deployed = NOTHING_DEPLOYED): Promise<string[]> =>
+    (await read("laravel", deployed, keys)).problems.map(({ cause }) => cause);
+  assert.deepEqual(await listCauses({ writable: ["storage"] }), [
+    "keeps uploads in storage/app (Laravel), which the group's servers don't share",
+  ]);
+  assert.deepEqual(await listCauses({ disposable: ["./storage/"] }), []);
+  assert.deepEqual(await listCauses({ perDatacenter: { dc1: 1 } }), []);
+  assert.deepEqual(await listCauses({}, { ...NOTHING_DEPLOYED, releases: (await read("laravel")).releases }), []);
+});

@@ -33,6 +33,7 @@ SHARED_MOUNT_POINT = "/srv/app_shared"
 # Paths inside the image.
 BUSYBOX = "/.ha-cluster/busybox"
 SERVER_ETC = "/.ha-cluster/etc"
+SERVER_APP_ROOT = "/.ha-cluster/app"  # for a migration, which works on the running release's data; see app-data.py
 SHARED_ORIGINALS = Path("/.ha-cluster/before-sharing")
 # These are links into SERVER_ETC, because a mounted file would keep its content after a rotation.
 ROTATED_FILES = ["app-database-ca.pem", "app-database-password"]
@@ -229,6 +230,7 @@ def list_mounts(folders: list[str]) -> dict[str, str]:
         **{path: path for path in same if os.path.exists(path)},
         SERVER_ETC: "/etc",
         BUSYBOX: "/bin/busybox",
+        **({SERVER_APP_ROOT: "/srv/app"} if Path("/srv/app/current").resolve() != RELEASE else {}),
         **({SHARED_MOUNT_POINT: SHARED_MOUNT_POINT} if Path(SHARED_MOUNT_POINT).name in os.listdir("/srv") else {}),
         **{f"/{folder}": str(RELEASE / folder) for folder in folders},
     }

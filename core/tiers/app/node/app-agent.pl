@@ -13,11 +13,12 @@ sub read_lines {
     return @lines;
 }
 
-# Returns the state of the scheduled jobs if the client is a server of this group; see job-election.sh and run-job.sh.
-sub report_jobs {
+# Tells a server of this group about the last rollout and the scheduled jobs; see catch-up.sh and job-election.sh.
+sub report_to_peer {
     my ($client) = @_;
     return "" unless grep { $_ eq $client } read_lines("/etc/ha-cluster/neighbours");
     my $report = "peer\n";
+    $report .= "rollout $_\n" for read_lines("/var/lib/ha-cluster/last-rollout");
     # Read the markers first, so that a run that ends in between still appears as started.
     for (glob("/run/app-jobs/*/*")) { $report .= "$2 $1\n" if m{([^/]+)/([^/]+)$} }
     for my $path (glob("/var/lib/ha-cluster/jobs/*/started")) {
@@ -33,5 +34,5 @@ my $inode = (stat($0))[1];
 while ((stat($0))[1] == $inode) {
     my $asker = $listener->accept or next;
     # By weights, as "ready" would end an operator's drain too (haproxy's configuration manual, agent-check).
-    syswrite($asker, (-e $LEAVING ? "0%\n" : "100%\n") . report_jobs($asker->peerhost));
+    syswrite($asker, (-e $LEAVING ? "0%\n" : "100%\n") . report_to_peer($asker->peerhost));
 }

@@ -11,6 +11,7 @@
 #   migrate RELEASE         runs the migration
 #   deploy RELEASE [last]   switches to a new release; "last" if other servers are serving it and none follows
 #   switch RELEASE          switches to an earlier release
+#   complete RELEASE        records that all reachable servers run the release; only if the status has "catches-up"
 #   restart all             restarts the application and its workers
 #
 # If the connection drops, the client falls silent or `ha-cluster unlock` is run, the current step finishes and the lock
@@ -98,6 +99,7 @@ run_session_step() {
     migrate) "$HERE/switch-release.sh" --migrate "$2" ;;
     deploy) export ROLLOUT_POSITION="$3" && switch_to_release --deploy "$2" ;;
     switch) switch_to_release "$2" ;;
+    complete) "$HERE/switch-release.sh" --complete "$2" ;;
     restart) "$HERE/switch-release.sh" --restart "$2" ;;
     *) fail "this server does not know the step $1. Use the same version of ha-cluster as the operator." ;;
     esac

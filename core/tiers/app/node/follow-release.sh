@@ -9,6 +9,7 @@ APPLIED_RELEASE_FILE=$STATE/followed-release # the content of RELEASE_FILE when 
 ROLLBACK_RELEASE_FILE=$STATE/former-release # the release to roll back to; exists until the current switch succeeds
 PREVIOUS_RELEASE_FILE=$STATE/previous-release # the release that ran before the current one
 SERVED_RELEASES_FILE=$STATE/served-releases # every release that this server has switched away from
+LAST_ROLLOUT_FILE=$STATE/last-rollout # "TIME" of the last switch, or "TIME PATH" once its rollout is complete
 UPLOADED_RELEASES_FILE=$STATE/brought-releases # the releases that bring-release.sh unpacked, newest last
 FAILED_RELEASES_DIR=$STATE/failed-releases # an empty file for each release whose last activation failed
 ATTEMPTED_RELEASE_FILE=$INCOMING/attempted-release # the release that this run tries to activate
@@ -18,6 +19,7 @@ KEEP_RELEASES_FILE=/etc/ha-cluster/keep-releases # how many uploaded releases to
 
 # link_release PATH: atomically points /srv/app/current to PATH.
 link_release() {
+    data_record_linked_release
     ln -sfn "$1" "$APP_ROOT/next"
     mv -T "$APP_ROOT/next" "$CURRENT_LINK"
 }
@@ -38,6 +40,7 @@ prepare_configured_release() {
     echo "$1" >"$ATTEMPTED_RELEASE_FILE"
     build_release "$1"
     prepare_release_folders "$APP_ROOT/$1"
+    data_require_shared_volumes "$1"
     run_release_migration "$1"
 }
 
@@ -49,6 +52,7 @@ run_release_migration() {
     # In the first deployment, the database may still be bootstrapping. Existing hosts use an unmanaged database, and
     # have no DATABASE_HOST.
     [ -z "$(setting "$APP_ENV" DATABASE_HOST)" ] || wait_for 180 is_database_responding || fail "the database did not respond within 180 s (check it with ha-cluster verify), so this migration cannot run: $(cat $MIGRATION_FILE)"
+    data_lend_to_release "$APP_ROOT/$1"
     errors=$(run_release_script $MIGRATION_FILE "$APP_ROOT/$1") || fail "the migration failed, so $1 was not activated: $(cat $MIGRATION_FILE)
 $errors$(explain_migration_failure)"
     log "release: ran the migration: $(cat $MIGRATION_FILE)"
@@ -106,6 +110,24 @@ release_commit_switch() {
     [ -e "$ROLLBACK_RELEASE_FILE" ] || return 0
     cat "$ROLLBACK_RELEASE_FILE" >>"$SERVED_RELEASES_FILE"
     mv "$ROLLBACK_RELEASE_FILE" "$PREVIOUS_RELEASE_FILE"
+    # A server that catches up takes over its peer's record instead.
+    [ -n "${ROLLOUT_PEER-}" ] || release_record_rollout ''
+}
+
+release_read_rollout_time() { cut -d ' ' -f 1 "$LAST_ROLLOUT_FILE" 2>/dev/null || echo 0; }
+
+# release_record_rollout PATH: the time, in milliseconds, exceeds every one that this server has seen, even if a peer's
+# clock is ahead. An empty PATH records a switch of this server alone. See catch-up.sh.
+release_record_rollout() {
+    local now last
+    now=$(date +%s%3N) last=$(release_read_rollout_time)
+    release_write_rollout $((now > last ? now : last + 1)) "$1"
+}
+
+release_write_rollout() {
+    echo "$1${2:+ $2}" >"$LAST_ROLLOUT_FILE.new"
+    sync "$LAST_ROLLOUT_FILE.new"
+    mv "$LAST_ROLLOUT_FILE.new" "$LAST_ROLLOUT_FILE"
 }
 
 # Marks the release that this run tried to activate as failed, or clears the mark.
@@ -139,6 +161,10 @@ release_prune_old() {
     previous=$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null) || :
     head -n "-$(cat $KEEP_RELEASES_FILE 2>/dev/null || echo 5)" "$UPLOADED_RELEASES_FILE" | while read -r name; do
         case releases/$name in "$running" | "$previous") continue ;; esac
+        data_keep_from_release "$APP_ROOT/releases/$name" 2>&1 || {
+            log "warning: $name is not deleted, because the application's files cannot be moved out of it"
+            continue
+        }
         rm -rf "$APP_ROOT/releases/${name:?}" "${FAILED_RELEASES_DIR:?}/$name"
         shared_prune_originals "$name"
     done

@@ -28,6 +28,7 @@ build_release() {
     if [ -n "$chosen" ]; then
         copy_release_build "$1" "${chosen#* }"
         replace_release_folder "$release" "$DOWNLOAD_STAGING_DIR"
+        data_drop_from_copy "$release"
         log "release: copied the build of $1 from ${chosen#* } ($(seconds_since "$started") s)"
         return
     fi
@@ -95,6 +96,7 @@ follow_build_output() {
 }
 
 replace_release_folder() {
+    data_keep_from_release "$1"
     mv -T "$1" "$BUILD_DIR/unbuilt"
     mv -T "$2" "$1"
 }
@@ -159,6 +161,7 @@ prepare_release_folders() {
 # prepare_writable_folders RELEASE_DIR: creates each `writable` folder if necessary, and makes www-data its owner.
 prepare_writable_folders() {
     local folder
+    data_record_shipped_files "$1"
     [ -e $WRITABLE_FOLDERS_FILE ] || return 0
     while read -r folder; do
         (

@@ -20,6 +20,7 @@ set -eu
 . "$HERE/build-record.sh"
 . "$HERE/share-build.sh"
 . "$HERE/prepare-release.sh"
+. "$HERE/app-data.sh"
 . "$HERE/static-server.sh"
 . "$HERE/connection-urls.sh"
 . "$HERE/workers.sh"
@@ -39,6 +40,8 @@ done
 APP_UNIT=/etc/systemd/system/app.service
 RELEASE_SOCKET=/etc/systemd/system/app-release.socket
 APP_AGENT_UNIT=/etc/systemd/system/app-agent.service
+CATCH_UP_UNIT=/etc/systemd/system/app-catch-up.service
+CATCHING_UP_MARK=$RUN/catching-up # exists while catch-up.sh refuses connections
 TICKLE_UNIT=/etc/systemd/system/ha-cluster-tickle.service
 APP_ENV_DROP_IN=/etc/systemd/system/app.service.d/environment.conf # loads `environment` and `secrets`
 APP_PACKAGES_FILE=/etc/ha-cluster/app-packages # the Debian packages that the group's keys require, one per line
@@ -77,6 +80,7 @@ app_server_packages() {
     [ ! -e "$INCOMING/files$DEPLOY_KEYS_FILE" ] || printf '%s\n' python3 rsync sudo # rrsync needs Python
     shared_packages
     assets_packages
+    data_packages
     cat "$INCOMING/files$APP_PACKAGES_FILE" 2>/dev/null || :
     [ -z "$(app_runtime)" ] || "$(app_runtime)_packages"
 }
@@ -136,6 +140,7 @@ app_server_apply_config() {
     update_running_unit app-logs.timer
     update_running_unit ha-cluster-tickle.service
     update_running_unit app-agent.service
+    is_managed_file $CATCH_UP_UNIT || update_running_unit app-catch-up.service
     ! is_managed_file $APP_AGENT_UNIT || wait_for 60 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
 $(recent_logs app-agent)"
     if ! is_managed_file $APP_UNIT; then
@@ -179,6 +184,7 @@ $(recent_logs app-agent)"
     [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
 $(app_failure_logs)"
     log "app: healthy on $(app_address)"
+    update_running_unit app-catch-up.service
     update_background_workers
     jobs_update_timers
     # Wait until the load balancers send requests here again, before the rollout stops the next server.
@@ -219,7 +225,7 @@ app_server_unapplied_files() {
     shared_unapplied_files
     jobs_list_stopped_timers
     workers_list_unapplied_units
-    for path in "$APP_AGENT_UNIT" "$TICKLE_UNIT"; do
+    for path in "$APP_AGENT_UNIT" "$CATCH_UP_UNIT" "$TICKLE_UNIT"; do
         if [ -e "$path" ] && ! is_unit_running_and_enabled "${path##*/}"; then echo "$path"; fi
     done
 }
@@ -233,6 +239,8 @@ app_is_healthy_and_current() {
 app_server_health_problem() {
     if is_shared_mount_missing; then
         echo "the shared storage is not mounted; see systemctl status $SHARED_UNIT.mount"
+    elif [ -e "$CATCHING_UP_MARK" ]; then
+        echo "the server has not caught up with its group's release; see journalctl -u app-catch-up"
     elif ! app_is_healthy; then
         echo "the application fails its health check: $APP_CHECK_SUMMARY"
     fi
@@ -304,8 +312,12 @@ app_run_in_release_dir() {
 # Drains a running application first, because a restart drops connections that were accepted but not yet read. New
 # connections stay blocked until the health check passes. A reload would expose clients to an unchecked release.
 app_restart() {
+    data_stop_background_writers
     app_drain
     static_stop_server
+    # shellcheck disable=SC2046 # one word per unit
+    ! is_data_move_due || systemctl stop app $(unit_property app ConsistsOf)
+    data_move_to_linked_release
     systemctl reset-failed app 2>/dev/null || :
     systemctl restart app || {
         leaving_accept_connections

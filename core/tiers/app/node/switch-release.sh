@@ -6,15 +6,19 @@
 #                            `ha-cluster deploy` also have "origin NAME TIME COMMIT DEPLOYER", and those that
 #                            failed on this server "failed NAME". "platform NAME" means that the server shares builds
 #                            with that platform, and "stale" that the variables have changed since the running build.
+#                            "catches-up" means that it knows --complete.
 # switch-release.sh --restart all
 #                            Drains and restarts the application and its workers.
+# switch-release.sh --catch-up RELEASE
+#                            Copies RELEASE from the peer in $ROLLOUT_PEER if necessary, and switches; see catch-up.sh.
 #
-# A deployment without Pulumi has three steps, each of which can be repeated:
+# A deployment without Pulumi has these steps, each of which can be repeated:
 #   --stage RELEASE    Builds the release or copies its build, on every server. NAME.rNUMBER is a rebuild of NAME.
 #   --copy RELEASE     Like --stage, but fails if no peer has built the release.
 #   --migrate RELEASE  Runs the migration, on one server.
 #   --deploy RELEASE   Switches like a push, on one server at a time, and deletes old releases. Does nothing if the
 #                      release is already serving.
+#   --complete RELEASE Records that every reachable server has switched, so that the others follow when they are back.
 set -eu
 umask 022
 trap '' HUP PIPE
@@ -86,7 +90,22 @@ clean_up_release_switch() {
     exit "$code"
 }
 
+# copy_missed_release PATH: gets the release and its build, like a server that took part in the rollout.
+copy_missed_release() {
+    if [ ! -d "$APP_ROOT/$1" ]; then
+        { fetch_release "$ROLLOUT_PEER" "POST /files/$1" >/dev/null && unpack_release_download; } 2>"$INCOMING/why" ||
+            fail "cannot copy $1 from $ROLLOUT_PEER: $(head -n 3 "$INCOMING/why")"
+        release_record_upload "${1#releases/}"
+        mv -T "$DOWNLOAD_STAGING_DIR" "$APP_ROOT/$1"
+        data_drop_from_copy "$APP_ROOT/$1"
+    fi
+    ! release_was_uploaded "$1" || build_release "$1"
+    # See switch_to_release in deploy-session.sh.
+    [ ! -e "$DEPLOY_KEYS_FILE" ] || rm -f "$APPLIED_RELEASE_FILE"
+}
+
 list_releases() {
+    echo catches-up
     echo "runs $(readlink "$CURRENT_LINK")"
     [ ! -e "$PREVIOUS_RELEASE_FILE" ] || echo "previous $(cat "$PREVIOUS_RELEASE_FILE")"
     [ ! -e $RELEASE_FILE ] || echo "file $(cat $RELEASE_FILE)"
@@ -103,7 +122,7 @@ ACTION=
 # shellcheck disable=SC2034 # for prepare-release.sh
 case ${1-} in
 --copy) ACTION=--stage COPY_ONLY=yes && shift ;;
---stage | --migrate | --deploy | --restart) ACTION=$1 && shift ;;
+--stage | --migrate | --deploy | --complete | --catch-up | --restart) ACTION=$1 && shift ;;
 esac
 [ $# -eq 1 ] || {
     echo 'usage: switch-release.sh RELEASE, the name of a folder in /srv/app/releases; or --list' >&2
@@ -117,6 +136,11 @@ release=releases/$1 SWITCH_IN_PROGRESS=
 [ "$ACTION" != --restart ] || release=$(realpath --relative-to=$APP_ROOT "$CURRENT_LINK")
 mkdir -p "${REASON%/*}"
 lock_server
+if [ "$ACTION" = --complete ]; then
+    [ "$release" = "$(readlink "$CURRENT_LINK")" ] || fail "this server does not run $release."
+    release_record_rollout "$release"
+    exit 0
+fi
 [ ! -e "$JOURNAL" ] || fail "a push to this server was interrupted. Run pulumi up first."
 trap clean_up_release_switch EXIT
 trap 'exit 130' INT
@@ -128,6 +152,7 @@ mkdir -p "$INCOMING/files"
 register_secrets /etc/ha-cluster/secrets
 
 [ "$ACTION" != --stage ] || create_release_for_rebuild "$release"
+[ "$ACTION" != --catch-up ] || copy_missed_release "$release"
 [ -d "$APP_ROOT/$release" ] || fail "there is no folder $APP_ROOT/$release. To see the installed releases, run: $0 --list"
 [ "$ACTION" = --stage ] || ! has_unfinished_release_build "$APP_ROOT/$release" || fail "the build of $release did not finish. Fix the build, and deploy it again."
 if [ "$ACTION" = --restart ]; then
@@ -142,6 +167,7 @@ if [ "$ACTION" = --stage ]; then
     [ "$release" = "$(readlink "$CURRENT_LINK")" ] || build_release "$release"
 fi
 prepare_release_folders "$APP_ROOT/$release"
+[ "$ACTION" != --stage ] || data_require_shared_volumes "$release"
 [ "$ACTION" != --migrate ] || run_release_migration "$release"
 case $ACTION in --stage | --migrate) rm "$ATTEMPTED_RELEASE_FILE" && exit 0 ;; esac
 
@@ -158,13 +184,15 @@ else
 fi
 # Choosing a release that was deployed before is a rollback, which neither a page nor a worker blocks.
 if [ -z "$ACTION" ] && release_was_uploaded "$release"; then rm -f "$PAGE_BASELINE_FILE" "$WORKER_BASELINE_FILE"; fi
+# The rest of the group has accepted this release already.
+[ "$ACTION" != --catch-up ] || rm -f "$HEALTH_BASELINE_FILE" "$PAGE_BASELINE_FILE" "$WORKER_BASELINE_FILE"
 SWITCH_IN_PROGRESS=yes
 release_begin_switch "$release"
 run_push_step start_linked_release ""
 if [ -z "$STEP_FAILED" ]; then
     SWITCH_IN_PROGRESS=
     release_commit_switch
-    [ "$ACTION" != --deploy ] || release_prune_old
+    [ -z "$ACTION" ] || release_prune_old
     log "switched from $previous_release to $release"
     exit 0
 fi

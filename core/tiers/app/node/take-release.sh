@@ -175,6 +175,7 @@ link_initial_release() {
     [ -n "$is_copy" ] || stamp_release_files "$path"
     ln -s "$path" $CURRENT_LINK
     release_record_applied
+    release_record_rollout ''
     log "release: linked $CURRENT_LINK to $path"
 }
 

@@ -4,6 +4,7 @@ import { stripKeyComment } from "../../../config/checks/authorizedKeys";
 import { SSH_PORT } from "../../../plan/firewall";
 import type { Plan, PlannedAppServer } from "../../../plan/plan";
 import { DEPLOY_SETTINGS_FILE, DEPLOY_USER, type DeploySettings } from "../deployKeys";
+import { mustShareUploads } from "../uploadFolders";
 
 const DEPLOY_KEYS_FILE = "/etc/ssh/ha-deploy-keys";
 const REQUEST_SCRIPT = `${SERVER_SCRIPTS_DIR}/deploy-request.sh`;
@@ -41,6 +42,9 @@ export function renderDeployKeyFiles(node: PlannedAppServer): ConfigFile[] {
     jar,
     addresses: sortUnique([node.internal, ...node.neighbours]),
     hasMigration: node.migrate !== undefined,
+    ...(mustShareUploads(node) && {
+      folders: { shared: node.shared, writable: node.writable, disposable: node.disposable },
+    }),
   };
   return [
     ...renderSshdFiles(lines.sort(), ["DisableForwarding yes"]),

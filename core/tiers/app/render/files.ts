@@ -18,6 +18,8 @@ import { PROXIED_APP_ENVIRONMENT_FILE, PROXY_UNIT, renderProxyFiles } from "../p
 import { PROXIED_APP_ENDPOINT } from "../proxy/proxySettings";
 import { isTlsLevelAtLeast } from "../../database/tls";
 import { HAPROXY_AGENT_UNIT_FILE } from "../agent";
+import { CATCH_UP_UNIT_FILE } from "../catchUp";
+import { mustShareUploads, UPLOAD_FOLDER_LINES } from "../uploadFolders";
 
 /**
  * Renders the application's systemd unit. role-app-server.sh reads the runtime's name from the unit's `Description=`.
@@ -108,6 +110,10 @@ export function renderReleaseSettingsFiles(app: PlannedAppServer): ConfigFile[] 
     ...(hasMigration ? [file(MIGRATION_COMMAND_PATH, `${migrate}\n`)] : []),
     ...(keepReleases === undefined ? [] : [file(RELEASE_RETENTION_PATH, `${keepReleases}\n`)]),
     ...(app.pages.length === 0 ? [] : [file("/etc/ha-cluster/pages", `${app.pages.join("\n")}\n`)]),
+    // Only the servers can look into an image.
+    ...(getAppRuntime(app).runsImages && mustShareUploads(app)
+      ? [file("/etc/ha-cluster/upload-folders", `${UPLOAD_FOLDER_LINES.join("\n")}\n`)]
+      : []),
     ...renderAppOptionFiles(app),
     ...renderAssetFiles(app),
     ...renderLogRotationFiles(app),
@@ -124,6 +130,7 @@ export function renderAppHelperUnits(app: PlannedAppServer): ConfigFile[] {
       renderReleaseTransferService(`${SERVER_SCRIPTS_DIR}/give-release.sh`),
     ),
     HAPROXY_AGENT_UNIT_FILE,
+    CATCH_UP_UNIT_FILE,
     ...renderProxyFiles(app),
     ...(getAppRuntime(app).renderHelperFiles?.(app) ?? []),
     ...(app.databaseShare === undefined ? [] : [file(DATABASE_SHARE_FILE, `${app.databaseShare}\n`)]),

@@ -5,6 +5,7 @@ import { after, test } from "node:test";
 import { execOrThrow } from "../../../../clients/exec";
 import { buildSshAccess } from "../../../../clients/pulumi/sshAccess";
 import { createPlan } from "../../../../core/plan/plan";
+import { DEPLOY_SETTINGS_FILE, type DeploySettings } from "../../../../core/tiers/app/deployKeys";
 import { renderDeployJumpFiles, renderDeployKeyFiles } from "../../../../core/tiers/app/render/deployKeys";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { createDeployTarget, readDeployTarget } from "../../../../operations/deploy/deployTarget";
@@ -70,4 +71,16 @@ test("archives are unpacked, and a jar gets the name that the group starts", asy
 test("an archive with a changed byte or without its checksum is refused", async () => {
   for (const file of writeDamagedArchives(join(folder.path, "damaged")))
     await assert.rejects(readLocalRelease(file, SETTINGS, []), /it is damaged or invalid\. Create or copy it again/, file);
+});
+
+test("a release is refused if the group's servers would each keep their own uploads", async () => {
+  const path = join(folder.path, "blog");
+  writeRelease(path, { "public/wp-includes/version.php": "", "manage.py": "" });
+  const files = renderDeployKeyFiles(plan.appServers[0]!);
+  const settings = JSON.parse(files.find((each) => each.path === DEPLOY_SETTINGS_FILE)!.text) as DeploySettings;
+  await assert.rejects(readLocalRelease(path, settings, []), /add `shared: \[public\/wp-content\/uploads\]`/);
+  const shared = ["public/wp-content"];
+  await readLocalRelease(path, { ...settings, folders: { shared } }, []);
+  const writable = ["media"];
+  await assert.rejects(readLocalRelease(path, { ...settings, folders: { shared, writable } }, []), /media \(Django\)/);
 });

@@ -36,6 +36,7 @@ const COMMON_KEYS = Object.entries({
   packages: ["jq"],
   build: "make",
   writable: ["tmp"],
+  disposable: ["media"],
   uses: ["redis"],
   connectionUrls: true,
 }).map(([key, value]) => choose({ [key]: value }));

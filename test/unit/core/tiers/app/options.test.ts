@@ -33,6 +33,8 @@ const INVALID: [keys: RawStack, key: string, cause: RegExp][] = [
   [{ runtime: "php", smtp: { ...SMTP, host: "smtp.example.com:25" } }, "smtp.host", /without a port/],
   [{ runtime: "php", smtp: { ...SMTP, user: "shop" } }, "smtp.user", /no password/],
   [{ runtime: "php", smtp: { ...SMTP, user: "shop", tls: false } }, "smtp.tls", /unencrypted/],
+  [{ disposable: ["../media"] }, "disposable", /inside the release/],
+  [{ disposable: ["media/tmp"], shared: ["media"] }, "disposable", /is kept, because/],
   [{ writable: ["/tmp"] }, "writable", /inside the release/],
   [{ writable: ["media/tmp"], shared: ["media"] }, "writable", /already writable/],
   [{ static: { "/a { }": "static" } }, "static", /URL path/],
