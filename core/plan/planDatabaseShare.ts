@@ -1,4 +1,5 @@
 import { countConcurrentRequests } from "../tiers/app/capacity";
+import { getAppRuntime } from "../tiers/app/runtimes";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import { getDatabaseEngine } from "../tiers/database/engines";
 import type { AppServer } from "./servers";
@@ -6,14 +7,18 @@ import type { AppServer } from "./servers";
 /** The rest of the connection limit is left for jobs, migrations, backups and operators. */
 const APPLICATION_FRACTION = 0.9;
 
-/** Divides the database's connections, less those of fixed worker counts, among the automatically sized servers. */
+/**
+ * Divides the database's connections, less those of fixed worker counts, among the automatically sized servers.
+ * Returns the number of workers that each of them may start.
+ */
 export function planDatabaseShare(servers: readonly AppServer[], database: DatabaseCluster): number {
   const limit = getDatabaseEngine(database).getConnectionLimit(database.serverSettings ?? {});
-  const fixed = servers.reduce(
-    (sum, { capacity, workers }) =>
-      sum + workers.length + (capacity.isAutoSized ? 0 : countConcurrentRequests(capacity)),
-    0,
-  );
-  const autoSized = servers.filter(({ capacity }) => capacity.isAutoSized).length;
+  let [fixed, autoSized] = [0, 0];
+  for (const server of servers) {
+    const perWorker = getAppRuntime(server).countConnectionsPerWorker?.(server) ?? 1;
+    fixed += server.workers.length;
+    if (server.capacity.isAutoSized) autoSized += perWorker;
+    else fixed += perWorker * countConcurrentRequests(server.capacity);
+  }
   return Math.max(0, Math.floor((limit * APPLICATION_FRACTION - fixed) / Math.max(1, autoSized)));
 }

@@ -36,6 +36,8 @@ export interface AppService {
 /** The settings of a group from which its runtime's configuration files are rendered. */
 export interface RuntimeSettings extends AppOptions {
   capacity: RequestCapacity;
+  /** The group's name in its servers' names, which stays the same if the group is renamed. */
+  serversNamed?: string;
   shared?: string[];
   maxHeaderSize?: number;
   port?: number;
@@ -84,6 +86,8 @@ export interface Runtime {
   environmentDirective?: string;
   /** Renders additional lines of app.env, which the application and all of its commands read. */
   renderEnvironment?: (options: AppOptions) => string;
+  /** How many database connections each worker may hold, if that can be more than one. */
+  countConnectionsPerWorker?: (options: AppOptions) => number;
   /** Validates one entry of `phpSettings`. */
   checkSetting?: (name: string, value: unknown) => FieldValidationError | undefined;
   changedDefaults?: ChangedDefault[];

@@ -1,14 +1,10 @@
-import { file } from "../../../base/file";
-
 // mod_proxy_fcgi fails on a response header of more than 8 kB, and has no setting for that. So PHP sends such headers in
 // parts, and an output filter in Apache joins them.
 
 const PARTS_HEADER = "X-Header-Parts";
 
-/** PHP runs this before each script, as its `auto_prepend_file`. */
-export const SPLIT_HEADERS_PHP_FILE = file(
-  "/etc/app/split-headers.php",
-  String.raw`<?php
+/** A part of prepend.php. */
+export const SPLIT_HEADERS_PHP = String.raw`
 header_register_callback(static function () {
     $name = static fn ($line) => strtolower(explode(":", $line)[0]);
     $lines = headers_list();
@@ -18,8 +14,7 @@ header_register_callback(static function () {
     array_map("header_remove", $long);
     foreach (str_split(base64_encode(implode("\n", $moved)), 8000) as $part) header("${PARTS_HEADER}: $part", false);
 });
-`,
-);
+`;
 
 /** The mod_lua output filter `join_headers`. It never yields, so Apache passes the body on untouched. */
 export const JOIN_HEADERS_LUA = String.raw`function join_headers(r)

@@ -1,8 +1,9 @@
-import { type ConfigFile, file } from "../../../base/file";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
 import { type RequestCapacity, withWorkerSizing, WORKER_TOTAL_FILE } from "../capacity";
 import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
-import { JOIN_HEADERS_LUA, SPLIT_HEADERS_PHP_FILE } from "./longHeaders";
+import { DATA_FOLDER_SECTIONS_PATH, GUARD_DATA_FOLDER_LUA, renderDataFolderList } from "./dataFolders";
+import { JOIN_HEADERS_LUA } from "./longHeaders";
 import {
   checkPhpSetting,
   PHP_INI_ENVIRONMENT,
@@ -11,6 +12,8 @@ import {
   renderPhpIni,
   renderPoolSettings,
 } from "./phpSettings";
+import { PLAIN_FILES_LUA } from "./plainFiles";
+import { PREPEND_POOL_SETTINGS, renderPrependFile, storesSessions } from "./prependFile";
 import { APACHE_HOOKS_PATH, renderApacheConfig } from "./renderApacheConfig";
 import { FPM_SOCKET_PATH, SCRIPT_GUARD_LUA } from "./scriptGuard";
 
@@ -35,7 +38,7 @@ const APACHE_THREAD_OPTIONS = ["ThreadLimit", "ThreadsPerChild", "MaxRequestWork
 /**
  * PHP applications on php-fpm, behind Apache, which also serves static files. Both look up files on every request, so
  * they use the release's resolved path and restart for a new release. Otherwise a release would start serving before it
- * has been checked.
+ * has been checked. `-e error` keeps Apache from logging the ignored lines of a .htaccess file on every request.
  */
 export const php: Runtime = {
   capacity: { processes: 24, threads: 1, isAutoSized: true },
@@ -49,31 +52,29 @@ After=app-php.service
 `,
     type: "simple",
     start: () => `RuntimeDirectory=app
-ExecStart=/bin/sh -c 'threads=$$(($$(cat ${WORKER_TOTAL_FILE}) + ${FILE_THREADS})); RELEASE=$$(readlink -e ${CURRENT_RELEASE_SYMLINK}) exec apache2 -D FOREGROUND -f ${APACHE_CONFIG} ${APACHE_THREAD_OPTIONS}'
+ExecStart=/bin/sh -c 'threads=$$(($$(cat ${WORKER_TOTAL_FILE}) + ${FILE_THREADS})); export RELEASE=$$(readlink -e ${CURRENT_RELEASE_SYMLINK}); ${SERVER_SCRIPTS_DIR}/mark-data-folders.pl >${DATA_FOLDER_SECTIONS_PATH} && exec apache2 -D FOREGROUND -e error -f ${APACHE_CONFIG} ${APACHE_THREAD_OPTIONS}'
 KillMode=mixed
 `,
   },
   renderConfigFiles: (settings) => {
-    const { capacity, phpSettings, shared, maxHeaderSize } = settings;
-    // `open_basedir` would keep PHP from reading the file.
-    const splitsHeaders =
-      maxHeaderSize !== undefined &&
-      (phpSettings?.["auto_prepend_file"] ?? phpSettings?.["open_basedir"]) === undefined;
+    const { capacity, phpSettings, shared } = settings;
     const pool = [
       renderPoolSettings(phpSettings ?? {}),
       shared?.length ? FPM_SHARED_FOLDER_SETTINGS : "",
-      splitsHeaders ? `php_value[auto_prepend_file] = ${SPLIT_HEADERS_PHP_FILE.path}\n` : "",
+      PREPEND_POOL_SETTINGS,
     ];
     return [
       file(APACHE_CONFIG, renderApacheConfig(settings)),
-      file(APACHE_HOOKS_PATH, `${SCRIPT_GUARD_LUA}\n${JOIN_HEADERS_LUA}`),
-      ...(splitsHeaders ? [SPLIT_HEADERS_PHP_FILE] : []),
+      file(APACHE_HOOKS_PATH, [PLAIN_FILES_LUA, SCRIPT_GUARD_LUA, GUARD_DATA_FOLDER_LUA, JOIN_HEADERS_LUA].join("\n")),
+      renderDataFolderList(settings),
+      renderPrependFile(settings),
       file(FPM_CONFIG, renderPhpFpmConfig(capacity) + pool.join("")),
       renderFpmUnit(capacity),
       ...(phpSettings ? [file(PHP_INI_PATH, renderPhpIni(phpSettings))] : []),
     ];
   },
   renderEnvironment: ({ phpSettings }) => (phpSettings ? PHP_INI_ENVIRONMENT : ""),
+  countConnectionsPerWorker: (options) => (storesSessions(options) ? 2 : 1),
   checkSetting: checkPhpSetting,
   changedDefaults: [
     {
@@ -133,8 +134,10 @@ User=www-data
 Group=www-data
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
+LoadCredential=settings:/etc/ha-cluster/app.env
+LoadCredential=login:/etc/ha-cluster/secrets/app.env
 RuntimeDirectory=app-php
-ExecStart=/bin/sh -c '${fit}exec "$$(ls /usr/sbin/php-fpm* | sort -V | tail -n 1)" --nodaemonize --fpm-config ${settings}'
+ExecStart=/bin/sh -c '. ${SERVER_SCRIPTS_DIR}/session-login.sh; ${fit}exec "$$(ls /usr/sbin/php-fpm* | sort -V | tail -n 1)" --nodaemonize --fpm-config ${settings}'
 KillMode=mixed
 KillSignal=SIGQUIT
 TimeoutStopSec=35

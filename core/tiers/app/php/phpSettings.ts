@@ -1,4 +1,5 @@
 import type { FieldValidationError } from "../../../base/fields";
+import { readShellConstant } from "../../../base/shell";
 
 /** php.ini directives by name. */
 type PhpSettings = Readonly<Record<string, string | number | boolean>>;
@@ -14,6 +15,7 @@ const FORM_FIELDS_MIB = 8;
 
 /** Restrictions that apply only to web requests, because they would break Composer and long migrations. */
 const WEB_ONLY_DIRECTIVES = ["memory_limit", "disable_functions", "open_basedir", "allow_url_fopen"];
+const OPEN_BASEDIR_ADDITIONS = readShellConstant("core/tiers/app/php/runtime-php.sh", "PHP_OPEN_BASEDIR_ADDITIONS");
 const SIZE_DIRECTIVES = ["upload_max_filesize", "post_max_size", "memory_limit"];
 
 /** Validates one directive. runtime-php.sh checks that the directive exists, which depends on the extensions. */
@@ -57,9 +59,11 @@ export function renderPoolSettings(settings: PhpSettings): string {
     upload_max_filesize: DEFAULT_UPLOAD_LIMIT,
     post_max_size: postLimit === Infinity ? 0 : `${postLimit / MIB}M`,
   };
+  const folders = settings["open_basedir"];
+  const extended = { ...settings, ...(folders && { open_basedir: `${OPEN_BASEDIR_ADDITIONS}:${folders}` }) };
   return [
     ...Object.entries(defaults).filter(([name]) => !(name in settings)),
-    ...Object.entries(settings).filter(([name]) => WEB_ONLY_DIRECTIVES.includes(name)),
+    ...Object.entries(extended).filter(([name]) => WEB_ONLY_DIRECTIVES.includes(name)),
   ]
     .map(([name, value]) => `php_value[${name}] = ${quoteIniValue(value)}\n`)
     .sort()

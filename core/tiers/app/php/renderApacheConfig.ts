@@ -1,6 +1,7 @@
 import { normalizeReleasePath } from "../options";
 import { MAX_HEADER_COUNT, NO_RESPONSE_HEADER, PROXIED_HTTPS_ADDRESS } from "../proxy/proxySettings";
 import { KEEP_ALIVE_SECONDS, type RuntimeSettings } from "../runtime";
+import { DATA_FOLDER_SECTIONS_PATH, renderDataFolderMacro } from "./dataFolders";
 import { computePostLimit } from "./phpSettings";
 import { FPM_WORKER_URL } from "./scriptGuard";
 
@@ -14,7 +15,8 @@ const HIDDEN_NAME_PATTERN = "/[.](?!well-known(/|$))";
 const APACHE_MODULES = [
   ...["mpm_event", "authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "access_compat"],
   ...["alias", "deflate", "dir", "env", "expires", "filter", "headers", "mime", "proxy", "proxy_fcgi", "remoteip"],
-  ...["autoindex", "rewrite", "setenvif", "lua", "xsendfile"],
+  ...["autoindex", "rewrite", "setenvif", "lua", "xsendfile", "macro"],
+  ...["auth_digest", "authz_groupfile", "brotli", "include", "negotiation", "speling", "substitute"],
 ];
 
 /** Apache answers 503 if PHP's process dies, and 404 if it cannot send the file that `X-Sendfile` names. */
@@ -35,6 +37,13 @@ ErrorLog syslog:daemon
 ServerTokens Prod
 TraceEnable Off
 TypesConfig /etc/mime.types
+AddType application/json .map
+AddType application/toml .toml
+AddType application/yaml .yaml .yml
+AddType application/rss+xml .rss
+<Files apple-app-site-association>
+    ForceType application/json
+</Files>
 LimitRequestBody ${postLimit === Infinity ? 0 : Math.max(postLimit, MIN_BODY_LIMIT_BYTES)}
 LimitRequestFields ${MAX_HEADER_COUNT}
 ${maxHeaderSize === undefined ? "" : renderLargeHeaderSettings(maxHeaderSize)}
@@ -116,7 +125,11 @@ XSendFilePath /srv/app_shared
     CGIPassAuth On
     DirectoryIndex index.php index.html
     FallbackResource /index.php
+    # .php has no type, so MultiViews would not find scripts.
+    MultiviewsMatch Handlers Filters
+    AddHandler default-handler .php
 </Directory>
+${renderDataFolderMacro(APACHE_HOOKS_PATH)}IncludeOptional ${DATA_FOLDER_SECTIONS_PATH}
 <FilesMatch "\\.php$">
     SetHandler "proxy:${FPM_WORKER_URL}"
     # This applies after a \`SetHandler None\`, in place of any handler that would turn PHP on again.

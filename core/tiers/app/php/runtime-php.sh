@@ -2,12 +2,15 @@
 # Runtime hooks for PHP applications on Apache and php-fpm. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
+# The paths that prepend.php needs. phpSettings.ts reads this too.
+PHP_OPEN_BASEDIR_ADDITIONS='/etc/app/prepend.php:/etc/app-database-ca.pem:/etc/app-database-password:/var/lib/php/sessions'
+
 # Uses apache2-bin, because the apache2 package would add a second web server service.
 php_packages() { printf '%s\n' apache2-bin libapache2-mod-xsendfile media-types php-fpm "$(app_database_driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }
 
 php_config_files() {
-    printf '%s\n' /etc/app/apache.conf /etc/app/apache.lua /etc/app/php-fpm.conf /etc/app/php.ini /etc/app/split-headers.php \
-        /etc/systemd/system/app-php.service
+    printf '%s\n' /etc/app/apache.conf /etc/app/apache.lua /etc/app/php-fpm.conf /etc/app/php.ini /etc/app/prepend.php \
+        /etc/app/data-folders /etc/systemd/system/app-php.service
 }
 
 php_validate_config() {
@@ -36,12 +39,32 @@ php_fpm_binary() { find /usr/sbin -name 'php-fpm*' | sort -V | tail -n 1; }
 
 php_prepare_startup() { app_disable_default_service "$(basename "$(php_fpm_binary)" | sed 's/^php-fpm\(.*\)/php\1-fpm/')"; }
 
-# %{HTTPS} describes Apache's own connection and cannot be set, so the usual redirect to HTTPS would loop. Skips the
-# folders that the application can write to, where it could replace a file with a link.
-php_adapt_htaccess_files() {
+# php_find_in_release RELEASE_DIR NAME [EXPRESSION…]: finds files, except in the folders that the application can write
+# to, where it could replace a file with a link.
+php_find_in_release() {
+    local release="$1" name="$2"
+    shift 2
     # shellcheck disable=SC2086 # one word per argument
-    find "$CURRENT_LINK/" -xdev \( ! -user root -o $APP_WRITABLE \) -prune -o -type f -name .htaccess \
-        -exec grep -qF '%{HTTPS}' {} \; -exec sed -i 's/%{HTTPS}/%{ENV:CLIENT_HTTPS}/g' {} +
+    find "$release/" -xdev \( ! -user root -o $APP_WRITABLE \) -prune -o -type f -name "$name" "$@"
+}
+
+php_adapt_release_settings() {
+    local directive="^[[:space:]]*open_basedir[[:space:]]*=[[:space:]]*[\"']?"
+    # %{HTTPS} describes Apache's own connection and cannot be set, so the usual redirect to HTTPS would loop.
+    php_find_in_release "$CURRENT_LINK" .htaccess -exec grep -qF '%{HTTPS}' {} \; -exec sed -i 's/%{HTTPS}/%{ENV:CLIENT_HTTPS}/g' {} +
+    php_find_in_release "$CURRENT_LINK" .user.ini -exec grep -qE "$directive" {} \; ! -exec grep -qF "$PHP_OPEN_BASEDIR_ADDITIONS" {} \; \
+        -exec sed -i -E "/=[[:space:]]*none\b/I! s#($directive)([^[:space:]\"';])#\1$PHP_OPEN_BASEDIR_ADDITIONS:\2#" {} +
+}
+
+# Warns about the lines that Apache cannot apply. The hook runs several times for each release.
+php_prepare_release() {
+    local release
+    release=$(readlink -e "$1") && [ -e /etc/app/apache.conf ] || return 0
+    [ "$release" != "$(cat "$STATE/htaccess-checked" 2>/dev/null)" ] || return 0
+    echo "$release" >"$STATE/htaccess-checked"
+    mkdir -p /run/app
+    php_find_in_release "$release" .htaccess -print0 |
+        RELEASE=$release LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 SERVER_NAME=view "$HERE/check-htaccess.pl" /etc/app/apache.conf
 }
 
 # Checks the release's document root and the syntax of its entry script, and prints any errors.
@@ -52,7 +75,7 @@ php_check_release() {
         echo "The release has no folder $root. Correct appServers.<name>.documentRoot."
         return 1
     fi
-    php_adapt_htaccess_files
+    php_adapt_release_settings
     for entry in ${root:+"$root/index.php"} public/index.php index.php web/index.php; do
         [ -e "$CURRENT_LINK/$entry" ] || continue
         app_run_in_release_dir /usr/bin/php -l "$entry"

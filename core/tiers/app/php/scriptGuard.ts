@@ -91,14 +91,25 @@ end
 
 local function run_script(r)
   -- A request that looked like one for a file has skipped HAProxy's queue. Send it back, unless this is its error page.
-  if r.headers_in["${FILES_ONLY.header}"] and (tonumber(r.subprocess_env["REDIRECT_STATUS"]) or 0) < 400 then
+  if r.headers_in["${FILES_ONLY.header}"] == "seen" and (tonumber(r.subprocess_env["REDIRECT_STATUS"]) or 0) < 400 then
     return ${FILES_ONLY.status}
   end
   r.handler = PHP_HANDLER
   return apache2.DECLINED
 end
 
+local function is_script(name)
+  local stem, extension = name:match("^(.*)%.(%w+)$")
+  return extension == "php" or PAGE_EXTENSIONS[extension] and not has_source_extension(stem)
+end
+
+local function is_php_selected(r)
+  return r.handler == PHP_HANDLER or selects_php(r.handler or r.content_type)
+end
+
 function guard_scripts(r)
+  -- MultiViews looks at its candidates before this point, and would skip a script that is sent back.
+  if r.is_initial_req and r.headers_in["${FILES_ONLY.header}"] then r.headers_in["${FILES_ONLY.header}"] = "seen" end
   local path = r.filename or ""
   -- After a rewrite, the name starts with "redirect:", and the new request comes here again.
   local name = path:match("^/.*/([^/]*)$")
@@ -109,18 +120,21 @@ function guard_scripts(r)
     r.handler = handler
     r.notes["rewrite-forced-handler"] = nil
   end
-  handler = r.handler
 
-  local stem, extension = name:match("^(.*)%.(%w+)$")
-  local is_selected = handler == PHP_HANDLER or selects_php(handler or r.content_type)
-  if not is_selected and ASSET_EXTENSIONS[extension] then return apache2.DECLINED end
-  if is_selected and (extension == "php" or PAGE_EXTENSIONS[extension] and not has_source_extension(stem)) then
+  local is_selected = is_php_selected(r)
+  if not is_selected and ASSET_EXTENSIONS[name:match("%.(%w+)$")] then return prepare_plain_file(r) end
+  if is_selected and is_script(name) then
     if not is_php_turned_off(r) then return run_script(r) end
     return refuse(r, "a .htaccess file turns PHP off for its folder")
   end
-  if is_file(r, path) and (is_selected or has_source_extension(name) or read_file(path, 5) == "<?php") then
+  if not is_file(r, path) then return apache2.DECLINED end
+  local head = read_file(path, 128)
+  if is_selected or has_source_extension(name) or head:find("^<%?php") then
     return refuse(r, "it may contain PHP source, and PHP is not enabled for it")
   end
-  return apache2.DECLINED
+  if is_private_file(r, head) then
+    return refuse(r, "dumps, logs, databases and manifests are private if the document root is the whole release")
+  end
+  return prepare_plain_file(r)
 end
 `;

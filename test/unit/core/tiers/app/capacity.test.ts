@@ -11,6 +11,12 @@ test("automatically sized servers divide the database connections that fixed wor
   assert.deepEqual(shares, { app: (450 - 3 * 50) / 6, fixed: undefined });
 });
 
+test("a PHP worker counts twice if its sessions are in the database", () => {
+  const planShare = (keys: object) =>
+    createPlan(specOf(dualStack({ appServers: { app: { runtime: "php", ...keys } } }))).appServers[0]!.databaseShare;
+  assert.deepEqual([planShare({}), planShare({ phpSettings: { "session.save_handler": "files" } })], [75, 150]);
+});
+
 test("a group's queue gets the longest timeouts of its services, and the load balancer waits for both", () => {
   const services = { web: { http: 80, timeouts: { queue: 120 } }, slow: { http: 81, timeouts: { server: 300 } } };
   const { plan, problems } = validateAndPlan(dualStack({ services }), "dev", new Date("2026-12-22T00:00:00Z"));
