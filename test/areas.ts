@@ -9,7 +9,7 @@
 export const AREAS: Record<string, { description: string; minutes: number }> = {
   tools: { description: "The lab's own cloud tests, and the property tests with ten times the cases", minutes: 21 },
   "load-balancers": { description: "ACME, certificates, health checks and difficult handovers", minutes: 10 },
-  serving: { description: "Each application runtime behind HAProxy", minutes: 11 },
+  serving: { description: "Each application runtime behind HAProxy, and PHP's sessions", minutes: 17 },
   releases: { description: "Builds, rollouts, deploy keys, workers, jobs, `exec` and `logs`", minutes: 28 },
   containers: { description: "Container images from archives and a registry", minutes: 15 },
   "existing-hosts": { description: "Adopting and releasing existing hosts, and `ownConfig`", minutes: 18 },

@@ -61,7 +61,7 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "appServers.<name>.command": STARTUP_CHANGE_EFFECT,
   "appServers.<name>.writable": defineStackKeyEffect(
     "reload",
-    "Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release. Only an image restarts, one server at a time",
+    "Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release. Only an image or a PHP application restarts, one server at a time",
   ),
   "appServers.<name>.disposable": defineStackKeyEffect(
     "reload",
