@@ -15,7 +15,7 @@ config:
   ha-cluster:vips:
     www: { ipv4: 203.0.113.180, ipv6: "2001:db8:45:67bb::1" }
   ha-cluster:services:
-    web: { vips: [ www ], http: 80, https: 443, certificate: www, servers: app }
+    web: { vips: [ www ], http: 80, https: 443, certificate: www, redirect: false, servers: app }
   ha-cluster:image: debian-13
   ha-cluster:appServers:
     app: { runtime: python, perDatacenter: 1 }

@@ -424,6 +424,8 @@ function buildService(name: string, service: StackFile["services"][string], file
   const hosts = sortUnique((service.sni ?? service.hosts ?? []).map((host) => host.toLowerCase()));
   if (service.tcp !== undefined)
     return { ...base, kind: "tcp", port: service.tcp, ...(hosts.length > 0 && { sni: hosts }) };
+  // A password is never requested over plain HTTP if HTTPS is available.
+  const redirect = service.basicAuth && service.http && service.https ? true : service.redirect;
   return {
     ...base,
     kind: "http",
@@ -431,7 +433,7 @@ function buildService(name: string, service: StackFile["services"][string], file
     ...(service.https !== undefined && { https: { port: service.https, certificate: service.certificate! } }),
     hosts,
     paths: sortUnique((service.paths ?? []).map(stripTrailingSlashes)),
-    redirect: service.redirect ?? false,
+    ...(redirect !== undefined && { redirect }),
     healthCheck: base.tcpCheck ? {} : buildHealthCheck(service.healthCheck),
     ...(service.maxUploadsPerClient !== undefined && { maxUploadsPerClient: service.maxUploadsPerClient }),
     underscoresInHeaders: service.underscoresInHeaders ?? false,

@@ -267,8 +267,8 @@ export interface HttpService extends ServiceBase {
   hosts: string[];
   /** Path prefixes to match, sorted. If empty, matches any path that no other service does. */
   paths: string[];
-  /** Whether HTTP requests are redirected to HTTPS. */
-  redirect: boolean;
+  /** Whether all HTTP requests are redirected to HTTPS, or none. If absent, that depends on the certificate. */
+  redirect?: boolean;
   healthCheck: HealthCheck;
   /** The maximum number of concurrent uploads per client; further uploads get HTTP 429. Unlimited by default. */
   maxUploadsPerClient?: number;

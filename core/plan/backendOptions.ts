@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Service } from "../config/spec";
+import type { Service, Spec } from "../config/spec";
 import type { Backend } from "./haproxy";
 import type { HaproxyFeatures } from "./osReleases";
 import type { BackendServer } from "./servers";
@@ -10,7 +10,22 @@ export function listServerSelectors({ internal, hostname, id, datacenter }: Back
   return [internal, hostname, id, datacenter].filter((each) => each !== undefined);
 }
 
-export function planBackendServer({ options = {} }: Service, app: BackendServer): Backend["servers"][number] {
+/**
+ * Names the cookie of a service that doesn't select its servers in another way. A group's services share it, because
+ * they share their sessions. Other groups and clusters on the same host name get other names.
+ */
+export function planSessionCookie({ clusterName, appServers }: Spec, service: Service): string | undefined {
+  const { cookie, balance } = service.options ?? {};
+  if (service.kind !== "http" || cookie !== undefined || balance === "source" || balance === "uri") return undefined;
+  const { serversNamed } = appServers.find(({ name }) => name === service.servers)!;
+  return `server_${createHash("sha256").update(`${clusterName} ${serversNamed}`).digest("hex").slice(0, 8)}`;
+}
+
+export function planBackendServer(
+  { options = {} }: Service,
+  app: BackendServer,
+  isSticky: boolean,
+): Backend["servers"][number] {
   const selectors = listServerSelectors(app);
   const weight = selectors.map((each) => options.weights?.[each]).find((each) => each !== undefined);
   return {
@@ -20,7 +35,7 @@ export function planBackendServer({ options = {} }: Service, app: BackendServer)
     backup: selectors.some((each) => options.backupServers?.includes(each)),
     ...(weight !== undefined && { weight }),
     // The value depends only on the address, so it is the same on all load balancers and after servers are added.
-    ...(options.cookie !== undefined && {
+    ...(isSticky && {
       cookie: createHash("sha256").update(app.internal).digest("hex").slice(0, 12),
     }),
   };

@@ -1,8 +1,10 @@
 import type { BackendOptions, HaproxySettings } from "../config/schema/haproxy";
 import type { TcpHealthCheck } from "../config/spec";
 import type { StoreLoginFilter } from "../tiers/store/store";
+import type { AccessGuard } from "./accessGuards";
 import type { ClientHeaders } from "./headers";
 import type { HttpCheck } from "./health";
+import type { DefaultHttpsRedirect } from "./httpsRedirect";
 import type { HaproxyFeatures } from "./osReleases";
 import { matchesRequest, type RequestMatch } from "./routing";
 import type { HaproxyTimers, TcpKeepalive } from "./timers";
@@ -80,6 +82,7 @@ export interface Frontend {
    * services share an address and port, every rule has a `match`, and a request that matches none gets a 404.
    */
   rules: RoutingRule[];
+  guards?: AccessGuard[];
 }
 
 /** The limits on concurrent client connections to one haproxy frontend. */
@@ -110,9 +113,11 @@ export interface RoutingRule {
   match?: RequestMatch;
   /** Whether the service's access rules also apply to aliases of the path; see render/pathAliases.ts. */
   protectsAliases?: true;
+  /** Exempts the aliases of the path from the guards of other services; see {@link AccessGuard.yieldsTo}. */
+  claim?: string;
+  /** A request that a proxy received over HTTPS is not redirected, and goes to the service's backend. */
   action: { backend: string } | { redirectToHttps: number };
-  /** Replaces a redirect if a proxy in one of these networks reports that the client already uses HTTPS. */
-  forwardedHttps?: { trustedProxies: string[]; action: RoutingRule["action"] };
+  defaultRedirect?: DefaultHttpsRedirect;
 }
 
 /**
@@ -134,6 +139,10 @@ export interface Backend {
   /** The `http-reuse` strategy. If absent, each request gets a new server connection. */
   reuse?: Exclude<BackendOptions["httpReuse"], "never">;
   options?: BackendOptions;
+  /** The service's HTTPS port, to which requests that need a password are redirected. */
+  httpsPort?: number;
+  /** The name of the cookie that keeps a visitor with a session on one server; see render/stickiness.ts. */
+  sessionCookie?: string;
   /** Client networks that are exempt from the service's rate limit. */
   rateLimitExempt?: string[];
   /** How haproxy treats client-identifying headers such as X-Forwarded-For. Absent in TCP mode. */
@@ -202,6 +211,10 @@ export function findRoutingRule({ rules }: Frontend, bind: Bind, host: string, p
       (!destination || (destination.port === bind.port && destination.addresses.includes(bind.address))) &&
       matchesRequest(match, host, path),
   );
+}
+
+export function getRuleBackend({ action, service }: RoutingRule): string {
+  return "backend" in action ? action.backend : service;
 }
 
 export const METRICS_PORT = 8404;

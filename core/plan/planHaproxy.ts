@@ -2,6 +2,7 @@ import { sortUnique } from "../base/sortUnique";
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec, TcpService } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
+import { hasAccessRules, isRestricted, planAccessGuards, planPathClaim } from "./accessGuards";
 import { planAccessLogDays } from "./accessLog";
 import { planDatabaseBackends, planDatabaseFrontends, planHaproxyPeers } from "./database/haproxy";
 import {
@@ -17,13 +18,14 @@ import {
 } from "./haproxy";
 import { planClientHeaders } from "./headers";
 import { planHttpCheck } from "./health";
+import { planDefaultHttpsRedirect } from "./httpsRedirect";
 import { type HaproxyFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./osReleases";
 import { compareBySpecificity, listRequestMatches } from "./routing";
 import type { BackendServer, LoadBalancer, ServersByRole } from "./servers";
 import { HAPROXY_TIMERS, HTTP_CHECK_DEFAULTS, STORE_HAPROXY_TIMERS } from "./timers";
 import { getStoreBackendName, getStoreDefinition } from "../tiers/store/stores";
 import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
-import { planBackendServer, planBufferSize, planConnectionReuse } from "./backendOptions";
+import { planBackendServer, planBufferSize, planConnectionReuse, planSessionCookie } from "./backendOptions";
 
 export function planHaproxy(
   spec: Spec,
@@ -50,7 +52,11 @@ export function planHaproxy(
     ...(peers && { peers }),
     abortOnClose: spec.clients.abortOnClose,
     frontends: [
-      ...withConnectionLimits(spec, [...planHttpFrontends(spec, backends), ...planTcpFrontends(spec)], release),
+      ...withConnectionLimits(
+        spec,
+        [...planHttpFrontends(spec, backends, servers.apps), ...planTcpFrontends(spec)],
+        release,
+      ),
       ...(database ? planDatabaseFrontends(database) : []),
       ...spec.stores.map(({ name }) => planStoreFrontend(spec, name)),
     ],
@@ -65,8 +71,7 @@ export function planHaproxy(
 }
 
 function isProtectedPath(service: Service): boolean {
-  const { allow, deny, hasBasicAuth, rateLimit } = service.options ?? {};
-  return service.kind === "http" && service.paths.length > 0 && Boolean(allow ?? deny ?? hasBasicAuth ?? rateLimit);
+  return service.kind === "http" && service.paths.length > 0 && hasAccessRules(service);
 }
 
 function hasPathRule(service: Service): boolean {
@@ -122,8 +127,18 @@ function listNetworksExemptFromLimits({ clients, services }: Spec): string[] {
   return sortUnique([...clients.unlimited, ...proxies]);
 }
 
-function planHttpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
-  const toServers = ({ name }: HttpService): RoutingRule["action"] => ({ backend: name });
+function planHttpFrontends(spec: Spec, backends: Backend[], apps: BackendServer[]): Frontend[] {
+  const toServers = ({ name }: HttpService): RoutingTarget => ({ action: { backend: name } });
+  const toHttpsOrServers = (service: HttpService): RoutingTarget => {
+    if (service.redirect) return { action: { redirectToHttps: service.https!.port } };
+    const defaultRedirect = planDefaultHttpsRedirect(spec, service);
+    return { ...toServers(service), ...(defaultRedirect && { defaultRedirect }) };
+  };
+  const planRouting = (members: HttpService[], port: (service: HttpService) => number, target: typeof toServers) => {
+    const guards = planAccessGuards(spec, members, apps);
+    const isGuarded = guards.length > 0;
+    return { rules: planRoutingRules(spec, members, port, target, isGuarded), ...(isGuarded && { guards }) };
+  };
   const services = spec.services.filter((service): service is HttpService => service.kind === "http");
   const plain = services.filter((service) => service.http !== undefined);
   const secure = services.filter((service) => service.https !== undefined);
@@ -138,17 +153,7 @@ function planHttpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
       binds: mergeBinds(plain.flatMap((service) => planServiceBinds(spec, service, service.http!))),
       ...planClientTimeout(plain, backends),
       ...(extraLines?.http && { extraLines: extraLines.http }),
-      rules: planRoutingRules(
-        spec,
-        plain,
-        (service) => service.http!,
-        (service) => (service.redirect ? { redirectToHttps: service.https!.port } : toServers(service)),
-      ).map((rule) => {
-        const service = plain.find(({ name }) => name === rule.service)!;
-        const { redirect, trustedProxies } = service;
-        if (!redirect || trustedProxies.length === 0) return rule;
-        return { ...rule, forwardedHttps: { trustedProxies, action: toServers(service) } };
-      }),
+      ...planRouting(plain, (service) => service.http!, toHttpsOrServers),
     });
   }
   if (secure.length > 0) {
@@ -168,7 +173,7 @@ function planHttpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
       ),
       ...planClientTimeout(secure, backends),
       ...(extraLines?.https && { extraLines: extraLines.https }),
-      rules: planRoutingRules(spec, secure, (service) => service.https!.port, toServers),
+      ...planRouting(secure, (service) => service.https!.port, toServers),
     });
   }
   return frontends;
@@ -210,24 +215,32 @@ function planClientTimeout(services: HttpService[], backends: Backend[]): Pick<F
   return longest > HAPROXY_TIMERS.client ? { clientTimeout: longest } : {};
 }
 
+type RoutingTarget = Pick<RoutingRule, "action" | "defaultRedirect">;
+
+/** @param isGuarded whether the frontend has guards, which need every request to be assigned to a service */
 function planRoutingRules<T extends Service & Pick<HttpService, "hosts" | "paths">>(
   spec: Spec,
   services: T[],
   port: (service: T) => number,
-  action: (service: T) => RoutingRule["action"],
+  target: (service: T) => RoutingTarget,
+  isGuarded = false,
 ): RoutingRule[] {
-  const routesByHostOrPath = services.some(({ hosts, paths }) => hosts.length + paths.length > 0);
-  if (services.length === 1 && !routesByHostOrPath)
-    return [{ service: services[0]!.name, action: action(services[0]!) }];
+  const routesByHostOrPath = isGuarded || services.some(({ hosts, paths }) => hosts.length + paths.length > 0);
+  if (services.length === 1 && !routesByHostOrPath) return [{ service: services[0]!.name, ...target(services[0]!) }];
   const all = services.map((service) => ({
     service: service.name,
     ...(spec.haproxy.normalizePaths && isProtectedPath(service) && { protectsAliases: true as const }),
     destinations: { addresses: vipAddresses(spec, service), port: port(service) },
-    action: action(service),
+    ...target(service),
   }));
   if (!routesByHostOrPath) return all;
-  return all
-    .flatMap((rule, index) => listRequestMatches(services[index]!).map((match) => ({ ...rule, match })))
+  return services
+    .flatMap((service, index) =>
+      listRequestMatches(service).map((match) => {
+        const claim = match.path && isRestricted(service) && planPathClaim(spec, service, match.path);
+        return { ...all[index]!, match, ...(claim && { claim }) };
+      }),
+    )
     .sort((a, b) => compareBySpecificity(a.match, b.match));
 }
 
@@ -251,7 +264,7 @@ function planTcpFrontends(spec: Spec): Frontend[] {
         spec,
         services.map((service) => ({ ...service, hosts: service.sni ?? [], paths: [] })),
         ({ port }) => port,
-        ({ name }) => ({ backend: name }),
+        ({ name }) => ({ action: { backend: name } }),
       ),
     };
   });
@@ -341,6 +354,7 @@ function planServiceBackend(
   const apps = all.filter((app) => app.group === service.servers);
   const { server, tunnel, queue } = service.timeouts;
   const { options, maxConnectionsPerServer: maxConnections } = service;
+  const sessionCookie = planSessionCookie(spec, service);
   return {
     name: service.name,
     mode: service.kind,
@@ -351,7 +365,9 @@ function planServiceBackend(
     ...(service.kind === "http" && {
       headers: planClientHeaders(service, release, accessLogDays > 0),
       ...planConnectionReuse(service, apps, release),
+      ...(service.https && { httpsPort: service.https.port }),
     }),
+    ...(sessionCookie && { sessionCookie }),
     ...(options && { options }),
     ...(options?.rateLimit && { rateLimitExempt: spec.clients.unlimited }),
     ...(server !== undefined && { serverTimeout: server }),
@@ -360,7 +376,7 @@ function planServiceBackend(
     ...(queue !== undefined && { queueTimeout: queue }),
     ...(service.kind === "http" && { ...planUploadLimits(spec, service, release), ...planServerQueue(service, apps) }),
     servers: apps.map((app) => ({
-      ...planBackendServer(service, app),
+      ...planBackendServer(service, app, Boolean(sessionCookie ?? options?.cookie)),
       ...(typeof maxConnections === "number" && { maxConnections }),
     })),
   };

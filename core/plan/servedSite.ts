@@ -1,10 +1,11 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { sortUnique } from "../base/sortUnique";
-import type { Backend, Frontend, HaproxyPlan } from "./haproxy";
+import type { Backend, Frontend, HaproxyPlan, RoutingRule } from "./haproxy";
+import { certificateCoversHost } from "./httpsRedirect";
 import { parseCertificates } from "./lint/chain";
 import type { Plan } from "./plan";
-import type { RequestMatch } from "./routing";
+import { listRequestMatches, matchesRequest, type RequestMatch } from "./routing";
 import { HAPROXY_TIMERS } from "./timers";
 
 /**
@@ -133,19 +134,33 @@ export function parseCertificateName(path: string): string {
 
 function listRoutes({ scheme, binds, rules }: Frontend): ServedRoute[] {
   const everywhere = { addresses: binds.map(({ address }) => address), port: binds[0]!.port };
-  return rules.map(({ destinations: { addresses, port } = everywhere, match, action }) => ({
-    scheme: scheme ?? "tcp",
-    addresses,
-    port,
-    ...match,
-    service: "backend" in action ? action.backend : undefined,
-    certificates: sortUnique(
-      binds
-        .filter((bind) => bind.port === port && addresses.includes(bind.address))
-        .flatMap(({ certificate, otherCertificates = [] }) => [certificate ?? [], otherCertificates].flat())
-        .map(parseCertificateName),
-    ),
-  }));
+  return rules
+    .flatMap(splitOffDefaultRedirect)
+    .map(({ destinations: { addresses, port } = everywhere, match, action }) => ({
+      scheme: scheme ?? "tcp",
+      addresses,
+      port,
+      ...match,
+      service: "backend" in action ? action.backend : undefined,
+      certificates: sortUnique(
+        binds
+          .filter((bind) => bind.port === port && addresses.includes(bind.address))
+          .flatMap(({ certificate, otherCertificates = [] }) => [certificate ?? [], otherCertificates].flat())
+          .map(parseCertificateName),
+      ),
+    }));
+}
+
+/** Precedes a rule with rules for the host names that it redirects by default. */
+function splitOffDefaultRedirect(rule: RoutingRule): RoutingRule[] {
+  const { defaultRedirect, match: { path, ...site } = {} } = rule;
+  if (!defaultRedirect) return [rule];
+  const { names, port } = defaultRedirect;
+  const hosts = (site.names ?? names).filter(
+    (host) => certificateCoversHost(names, host) && matchesRequest(site, host, "/"),
+  );
+  const matches = hosts.length > 0 ? listRequestMatches({ hosts, paths: path === undefined ? [] : [path] }) : [];
+  return [...matches.map((match) => ({ ...rule, match, action: { redirectToHttps: port } })), rule];
 }
 
 function describeService(backend: Backend): ServedService {

@@ -1,4 +1,5 @@
 import { type Bind, findRoutingRule, type Frontend, type HaproxyPlan, type RoutingRule } from "./haproxy";
+import { certificateCoversHost } from "./httpsRedirect";
 import type { Plan } from "./plan";
 import { buildMatchingRequest } from "./routing";
 
@@ -47,5 +48,6 @@ function planRequest(
   const host = [...(backend.check.kind === "http" ? [backend.check.host] : []), matchingHost].find(
     (name) => findRoutingRule(frontend, bind, name, path) === rule,
   );
-  return host === undefined ? undefined : { service, scheme: frontend.scheme, ...(host && { host }), path };
+  if (host === undefined || certificateCoversHost(rule.defaultRedirect?.names ?? [], host)) return undefined;
+  return { service, scheme: frontend.scheme, ...(host && { host }), path };
 }

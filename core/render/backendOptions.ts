@@ -86,7 +86,7 @@ export function renderServerOptions(back: Backend, { address, weight, cookie }: 
   const { serverTls: tls, sendProxy, grpc } = back.options ?? {};
   return [
     weight !== undefined && `weight ${weight}`,
-    cookie && `cookie ${cookie}`,
+    back.options?.cookie && `cookie ${cookie!}`,
     // The `none` in `init-addr` lets haproxy start even if the name cannot be resolved.
     isDnsName(address) && "resolvers system resolve-prefer ipv4 init-addr libc,none",
     tls && `ssl verify required ca-file ${tls.ca === undefined ? SYSTEM_CA_FILE : serverCaPath(back)}`,
@@ -137,7 +137,7 @@ export function renderAccessRules(back: Backend, acls: HaproxyAclBuilder, scope?
     rateLimit &&
       `${rule} track-sc2 ${client},ipmask(32,64),concat(/rate) table ${back.name}${tracked ? ` ${tracked}` : ""}`,
     rateLimit &&
-      `${refuse}${back.mode === "http" ? " deny_status 429" : ""} ${when} { sc2_conn_rate gt ${rateLimit.requests} }`,
+      `${refuse}${back.mode === "http" ? " deny_status 429" : ""} ${when} { sc2_conn_rate(${back.name}) gt ${rateLimit.requests} }`,
     maintenance && `${refuse} deny_status 503 ${unlessFrom([...PROBE_ADDRESSES, ...maintenanceAllow])}`,
   );
 }

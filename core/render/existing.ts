@@ -5,6 +5,7 @@ import { defaultTimeoutsInUse } from "../plan/existing";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import { DAEMON_FEATURES_BY_OS_RELEASE } from "../plan/osReleases";
 import { type ConfigFile, file } from "../base/file";
+import { listRequiredLuaFiles } from "./requestQueue";
 import { renderCheckerFiles } from "./checker";
 import { renderCertificateLists } from "./haproxy";
 import { VRRP_PASSWORD_FILE } from "./keepalived";
@@ -48,6 +49,7 @@ export function selectExistingHostFiles(
     ...renderCheckerFiles(plan, node),
     ...renderCertificateLists(node.haproxy),
     ...renderBackendFiles(node.haproxy),
+    ...listRequiredLuaFiles(node.haproxy),
     ...renderAcmeFiles(plan, node),
     ...renderHostIpv6Files(plan, node),
   ];
@@ -77,6 +79,7 @@ export function renderBalancerAdoptionSettings(plan: Plan, node: PlannedLoadBala
     ...renderCheckerFiles(plan, node).map(({ path }) => path),
     ...(node.configureIpv6 && node.external.ipv6 !== undefined ? [ADDRESSES_FILE, MANAGED_INTERFACES_FILE] : []),
     ...renderBackendFiles(node.haproxy).map(({ path }) => path),
+    ...listRequiredLuaFiles(node.haproxy).map(({ path }) => path),
     ...listCredentialPaths(node.haproxy),
     VRRP_PASSWORD_FILE,
     ...renderCertificateLists(node.haproxy).map(({ path }) => path),

@@ -9,7 +9,6 @@ import type {
   StoreProtocolCheck,
   Frontend,
   HaproxyPlan,
-  RoutingRule,
   UploadLimits,
 } from "../plan/haproxy";
 import type { ClientHeaders } from "../plan/headers";
@@ -29,9 +28,10 @@ import {
   renderServerOptions,
   renderServerQueueRules,
 } from "./backendOptions";
-import { HOST_HEADER_EXPRESSION, quoteWord, renderExtraLines, renderLines, withExtraLines } from "./haproxySyntax";
-import { formatAliasVariable, renderAliasAccessRules, renderAliasAcl } from "./pathAliases";
-import { renderPathCondition, renderPathNormalization } from "./pathNormalization";
+import { quoteWord, renderExtraLines, renderLines, withExtraLines } from "./haproxySyntax";
+import { renderPathNormalization } from "./pathNormalization";
+import { renderRoutingRules, renderSniRules } from "./routingRules";
+import { renderSessionCookieRules, renderSessionRoutes } from "./stickiness";
 import { MAX_HEADER_COUNT } from "../tiers/app/proxy/proxySettings";
 import { formatNodeMetricsPath, MONITORING_PORTS, NODE_METRICS_BACKEND } from "../tiers/monitoring/monitoring";
 
@@ -61,7 +61,8 @@ export function renderCertificateLists({ frontends }: HaproxyPlan): ConfigFile[]
     );
 }
 
-function renderGlobalSection({ release, timers, frontends, peers }: HaproxyPlan): string {
+function renderGlobalSection(haproxy: HaproxyPlan): string {
+  const { release, timers, peers } = haproxy;
   const expose = release.supportsExposeFdListeners ? " expose-fd listeners" : "";
   const fdLimit = `    # HAProxy derives maxconn from the open file limit, capped at this value. A fixed maxconn would prevent
     # HAProxy from starting on a server with a lower limit.
@@ -81,7 +82,7 @@ ${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
     server-state-file /var/lib/ha-cluster/haproxy-servers
 ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
-${renderCurves(release)}${renderLuaLoad({ frontends })}${peers ? renderLocalPeerLine(peers) : ""}`;
+${renderCurves(release)}${renderLuaLoad(haproxy)}${peers ? renderLocalPeerLine(peers) : ""}`;
 }
 
 /** haproxy itself checks for post-quantum key exchange, because the plan does not know a cloud image's release. */
@@ -171,7 +172,7 @@ function renderFrontend(front: Frontend, haproxy: HaproxyPlan): string {
   const routing =
     front.mode === "tcp" && front.rules.some(({ match }) => match)
       ? renderSniRules(front.rules)
-      : renderRoutingRules(front.rules, haproxy);
+      : renderRoutingRules(front, haproxy);
   const normalization = front.mode === "http" && haproxy.normalizesPaths ? renderPathNormalization(haproxy) : "";
   const idleClose = renderLines(
     front.mode === "http" && release.supportsIdleCloseOnResponse && "option idle-close-on-response",
@@ -188,122 +189,6 @@ function renderClientKeepalive({ clientKeepalive: keepalive }: Frontend): string
     clitcpka-intvl ${formatHaproxyDuration(keepalive.interval)}
     clitcpka-cnt ${keepalive.probes}
 `;
-}
-
-/**
- * Renders a frontend's routing rules. The `http-request` rules come first. haproxy applies them before it selects a
- * backend, and warns about any other order.
- */
-function renderRoutingRules(all: RoutingRule[], haproxy: HaproxyPlan): string {
-  const acls = new HaproxyAclBuilder();
-  const routesByHostOrPath = all.some(({ match }) => match);
-  const actions = routesByHostOrPath
-    ? [...new Map(all.map((each) => [each.service, each])).values()].map((each) => ({
-        ...each,
-        condition: ` if { var(txn.service) -m str ${each.service} }`,
-      }))
-    : all.map(({ destinations, ...rule }) => ({
-        ...rule,
-        condition: destinations ? ` if ${renderDestinationCondition(destinations, acls)}` : "",
-      }));
-  const selection = routesByHostOrPath ? renderHostAndPathRules(all, haproxy, acls) : "";
-  const redirects = actions
-    .filter(({ action }) => "redirectToHttps" in action)
-    .map((each) => renderHttpsRedirect(each, acls));
-  const routes = actions
-    .map(({ action, forwardedHttps, condition }) => ({ action: forwardedHttps?.action ?? action, condition }))
-    .filter(({ action }) => "backend" in action)
-    .map(renderRoutingAction);
-  const aliasRules = actions
-    .filter(({ protectsAliases }) => protectsAliases)
-    .map((each) => renderAliasRules(each, haproxy, acls));
-  return [acls.declarations, selection, ...redirects, ...aliasRules, ...routes].join("");
-}
-
-/** Protects the aliases of a service's paths. The redirect comes first, so that no password is asked for over HTTP. */
-function renderAliasRules(rule: RoutingRule, { backends }: HaproxyPlan, acls: HaproxyAclBuilder): string {
-  const isAlias = `{ var(${formatAliasVariable(rule.service)}) -m found }`;
-  const redirect =
-    "redirectToHttps" in rule.action ? renderHttpsRedirect({ ...rule, condition: ` if ${isAlias}` }, acls) : "";
-  return (
-    redirect +
-    renderAliasAccessRules(
-      backends.find(({ name }) => name === rule.service)!,
-      isAlias,
-      acls,
-    )
-  );
-}
-
-/** Exempts requests that reached a trusted proxy over HTTPS, which would otherwise be redirected forever. */
-function renderHttpsRedirect(
-  { action, forwardedHttps, condition }: RoutingRule & { condition: string },
-  acls: HaproxyAclBuilder,
-): string {
-  if (!forwardedHttps) return renderRoutingAction({ action, condition });
-  const prefix = condition || " if";
-  const isForwarded = `${acls.anyOf("src", forwardedHttps.trustedProxies)} { req.hdr(X-Forwarded-Proto) -i https }`;
-  return (
-    renderLines(`http-request set-var(txn.forwarded_https) bool(1)${prefix} ${isForwarded}`) +
-    renderRoutingAction({ action, condition: `${prefix} !{ var(txn.forwarded_https) -m found }` })
-  );
-}
-
-function renderDestinationCondition(
-  { addresses, port }: RoutingRule["destinations"] & {},
-  acls: HaproxyAclBuilder,
-): string {
-  return `${acls.anyOf("dst", addresses)} { dst_port ${port} }`;
-}
-
-/** Renders the rules that route a TLS connection by the server name in its first message, without decrypting it. */
-function renderSniRules(rules: RoutingRule[]): string {
-  const acls = new HaproxyAclBuilder();
-  const routes = rules.map(({ action, destinations, match: { names, domainSuffix } = {} }) => {
-    const conditions = [
-      renderDestinationCondition(destinations!, acls),
-      ...(names ? [acls.anyOf("req.ssl_sni -i", names)] : []),
-      ...(domainSuffix === undefined ? [] : [`{ req.ssl_sni -i -m end ${domainSuffix} }`]),
-    ];
-    return renderRoutingAction({ action, condition: ` if ${conditions.join(" ")}` });
-  });
-  const waitForHello = renderLines(
-    "tcp-request inspect-delay 5s",
-    "tcp-request content accept if { req.ssl_hello_type 1 }",
-  );
-  return acls.declarations + waitForHello + routes.join("");
-}
-
-/**
- * Renders the haproxy rules that assign a request to the first service whose host and path match. `Host` may include a
- * port.
- */
-function renderHostAndPathRules(
-  all: RoutingRule[],
-  { release: { supportsHttpRequestReturn }, normalizesPaths }: HaproxyPlan,
-  acls: HaproxyAclBuilder,
-): string {
-  const isUnassigned = "!{ var(txn.service) -m found }";
-  const lines = all.map(({ service, destinations, match = {}, protectsAliases }, index) => {
-    const { names, domainSuffix, path } = match;
-    const site = [
-      ...(destinations ? [renderDestinationCondition(destinations, acls)] : []),
-      ...(names ? [acls.anyOf(`${HOST_HEADER_EXPRESSION} -i`, names)] : []),
-      ...(domainSuffix === undefined ? [] : [`{ ${HOST_HEADER_EXPRESSION} -i -m end ${domainSuffix} }`]),
-    ];
-    const conditions = [
-      ...(index === 0 ? [] : [isUnassigned]),
-      ...site,
-      ...(path === undefined ? [] : [renderPathCondition(path, normalizesPaths)]),
-    ];
-    const assignment = renderLines(`http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}`);
-    if (!protectsAliases || !path) return assignment;
-    const alias = `alias-${index + 1}`;
-    const mark = `http-request set-var(${formatAliasVariable(service)}) bool(1) if ${[isUnassigned, ...site, alias].join(" ")}`;
-    return assignment + renderAliasAcl(alias, path) + renderLines(mark);
-  });
-  const unmatchedAction = supportsHttpRequestReturn ? "return status 404" : "deny";
-  return `${lines.join("")}    http-request ${unmatchedAction} if !{ var(txn.service) -m found }\n`;
 }
 
 function renderBind(
@@ -358,20 +243,6 @@ function renderUploadLimits({ perClient, unlimited }: UploadLimits, acls: Haprox
 `;
 }
 
-function renderRoutingAction({ condition, action }: Pick<RoutingRule, "action"> & { condition: string }): string {
-  if ("redirectToHttps" in action) {
-    // A redirect keeps the port of the Host header, so the port is replaced first. haproxy 1.8 and 2.0 cannot parse ]
-    // inside %[…].
-    const port = action.redirectToHttps === 443 ? "" : `:${action.redirectToHttps}`;
-    return `    http-request set-header Host %[hdr(host),regsub(:\\\\d+$,)]${port}${condition}
-    http-request redirect scheme https code 301${condition}
-`;
-  }
-  return condition !== ""
-    ? `    use_backend ${action.backend}${condition}\n`
-    : `    default_backend ${action.backend}\n`;
-}
-
 function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
   const { release, abortOnClose } = haproxy;
   const acls = new HaproxyAclBuilder();
@@ -382,6 +253,7 @@ function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
     renderHttpOptions(back, haproxy),
     renderServerQueueRules(back, haproxy),
     back.uploads ? renderUploadLimits(back.uploads, acls) : "",
+    renderSessionCookieRules(back),
   ].join("");
   const check = back.check.kind === "none" ? "" : ` check${renderServerCheckOptions(back)}`;
   // In plain TCP, a client may close its sending side and still expect a response.
@@ -397,7 +269,7 @@ function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderStuckSessionFilter(back, release)}${renderBalancing(back)}${renderBackendCheck(back, release)}${renderClientTable(back)}${acls.declarations}${rules}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
+${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderStuckSessionFilter(back, release)}${renderBalancing(back)}${renderBackendCheck(back, release)}${renderClientTable(back)}${acls.declarations}${rules}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${renderSessionRoutes(back, haproxy)}${servers.join("")}`;
 }
 
 /**
@@ -431,7 +303,10 @@ function renderClientHeaderRules({ dropped, trustedProxies }: ClientHeaders): st
     : ["", ""];
   const lines = [
     ...trustedProxies.map((network) => `acl trusted-proxy src ${network}`),
-    ...dropped.map(({ name, expression }) => `http-request del-header ${name}${expression ? " -m reg" : ""}`),
+    ...dropped.map(
+      ({ name, expression, isKeptIfTrusted }) =>
+        `http-request del-header ${name}${expression ? " -m reg" : ""}${isKeptIfTrusted ? unlessTrusted : ""}`,
+    ),
     `http-request del-header X-Forwarded-For${unlessTrusted}`,
     ...(hasTrustedProxies ? [`http-request del-header X-Forwarded-Proto${unlessTrusted}`] : []),
     `http-request set-header X-Forwarded-Proto https if { ssl_fc }${unlessForwarded}`,

@@ -27,10 +27,10 @@ export const EXTRA_LINE_COMMENT = " # extraLines";
  * order in which it evaluates them, and `default-server` applies only to later servers.
  */
 const EXTRA_LINE_POSITIONS: [kind: RegExp, before: RegExp][] = [
-  [/^(acl|tcp-request connection)\s/, /^ +(tcp-request|http-request|use_backend|server) /],
-  [/^tcp-request session\s/, /^ +(tcp-request content|http-request|use_backend|server) /],
-  [/^(tcp-request|monitor)\s/, /^ +(tcp-request content accept|http-request|use_backend|server) /],
-  [/^(?!server|default_backend)/, /^ +(use_backend|server) /],
+  [/^(acl|tcp-request connection)\s/, /^ +(tcp-request|http-request|use_backend|use-server|server) /],
+  [/^tcp-request session\s/, /^ +(tcp-request content|http-request|use_backend|use-server|server) /],
+  [/^(tcp-request|monitor)\s/, /^ +(tcp-request content accept|http-request|use_backend|use-server|server) /],
+  [/^(?!server|default_backend)/, /^ +(use_backend|use-server|server) /],
 ];
 
 /** Inserts raw lines into one rendered section. Lines of the same kind keep their order. */

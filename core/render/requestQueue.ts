@@ -1,5 +1,6 @@
 import type { Frontend, HaproxyPlan } from "../plan/haproxy";
 import { type ConfigFile, file } from "../base/file";
+import { listStickinessLuaFiles } from "./stickiness";
 
 /* Holds new client connections while a backend has no server, until one is available. */
 
@@ -19,8 +20,10 @@ end, 2)
 `,
 );
 
-export function listRequiredLuaFiles({ frontends }: Pick<HaproxyPlan, "frontends">): ConfigFile[] {
+export function listRequiredLuaFiles(haproxy: HaproxyPlan): ConfigFile[] {
+  const { frontends } = haproxy;
   return [
+    ...listStickinessLuaFiles(haproxy),
     ...(frontends.some(({ waitsFor }) => waitsFor) ? [WAIT_FOR_SERVER_LUA_FILE] : []),
     ...frontends.flatMap(({ loginFilter }) => loginFilter?.luaFile ?? []),
   ];
@@ -30,7 +33,7 @@ export function listRequiredLuaFiles({ frontends }: Pick<HaproxyPlan, "frontends
  * Renders the `lua-load` lines for haproxy's `global` section. With a Lua filter, each thread gets its own Lua state,
  * because a filter in the shared state can crash haproxy (https://github.com/haproxy/haproxy/issues/2467).
  */
-export function renderLuaLoad(haproxy: Pick<HaproxyPlan, "frontends">): string {
+export function renderLuaLoad(haproxy: HaproxyPlan): string {
   const keyword = haproxy.frontends.some(({ loginFilter }) => loginFilter?.luaFile)
     ? "lua-load-per-thread"
     : "lua-load";

@@ -6,6 +6,7 @@ import { findAcmeDomains } from "../../core/plan/acme";
 import type { Plan } from "../../core/plan/plan";
 import { firstCertificateHost, healthyStatusPattern } from "../../core/plan/health";
 import { type Bind, type Frontend, type HaproxyPlan, findRoutingRule } from "../../core/plan/haproxy";
+import { matchesRequest } from "../../core/plan/routing";
 import type { TrafficTarget } from "../traffic/traffic";
 import type { DrillVip } from "./record";
 
@@ -35,13 +36,17 @@ function buildDrillTarget(
   const host = address.includes(":") ? `[${address}]` : toPublicAddress(plan, address);
   const defaultPort = frontend.scheme === "http" ? 80 : 443;
   // A request without a host name may match no service, in which case the load balancer itself responds with 404.
-  const action = findRoutingRule(frontend, bind, "", "/")?.action;
+  const rule = findRoutingRule(frontend, bind, "", "/");
+  const action = rule?.action;
   const backend = action && "backend" in action ? action.backend : undefined;
   const { check, options = {} } = haproxy.backends.find(({ name }) => name === backend) ?? {};
   // The drill has no password and may be redirected or refused. Such a response still shows that the VIP is served.
-  const acceptsRefusal =
-    check &&
-    (check.kind !== "http" || (options.hasBasicAuth ?? options.allow ?? options.rateLimit ?? options.redirects));
+  const ownRules = options.hasBasicAuth ?? options.allow ?? options.rateLimit ?? options.redirects;
+  const isGuarded = frontend.guards?.some(
+    ({ match, services }) =>
+      check?.kind === "http" && services.includes(rule!.service) && matchesRequest(match, check.host, check.path),
+  );
+  const acceptsRefusal = check && (check.kind !== "http" || (ownRules ?? rule?.defaultRedirect ?? isGuarded));
   const status = action === undefined ? 404 : "redirectToHttps" in action ? 301 : undefined;
   // Applications such as Django reject an address as the Host header, so send the health check's host name, unless
   // that name selects another service.

@@ -10,6 +10,7 @@ import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./
 const PROXY_HEADER_NAMES = [
   ...["Client-IP", "Forwarded", "Proxy", "X-Client-IP", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Port"],
   ...["X-Forwarded-Proto", "X-Forwarded-Protocol", "X-Forwarded-Scheme", "X-Forwarded-Ssl", "X-Real-IP"],
+  ...["CF-Connecting-IP", "True-Client-IP", "X-Cluster-Client-IP", "CF-Visitor", "X-Original-URL", "X-Rewrite-URL"],
 ]
   .flatMap((name) => [name, name.replaceAll("-", "_"), name.replace("-", "_"), name.replace(/-(?!.*-)/, "_")])
   .concat("SCRIPT_NAME", "PATH_INFO");
@@ -102,6 +103,14 @@ for (const release of TESTABLE_RELEASES) {
           ["x-forwarded-proto", "https"],
           ["x-real-ip", "192.0.2.2"],
         ]);
+      });
+      test("so are its own headers, but not their other spellings, which it passes on from its clients", () => {
+        const told = "-H 'CF-Connecting-IP: told' -H 'X-Original-URL: told' -H 'CF_Connecting_IP: told'";
+        const { headers } = sandbox().echoRequest(`http://${VIP}/`, told);
+        assert.deepEqual(
+          headers.filter(([, value]) => value === "told").map(([name]) => name),
+          ["cf-connecting-ip", "x-original-url"],
+        );
       });
       test("forwarding headers from other clients are replaced", () => {
         const { headers } = sandbox().echoRequest(

@@ -13,6 +13,8 @@ export function installFiles(files: readonly ConfigFile[], lower: string): Overl
   tree.write("/etc/keepalived/password.conf", renderVrrpPassword("password"), 0o600);
   const certificates = files.flatMap(({ text }) => text.match(/\/etc\/haproxy\/certs\/\w+\.pem/g) ?? []);
   for (const path of new Set(certificates)) tree.write(path, createSelfSignedPem(basename(path, ".pem")), 0o600);
+  for (const path of files.flatMap(({ text }) => text.match(/\/var\/lib\/ha-cluster\/acme\/\S+/g) ?? []))
+    tree.write(path, "");
   tree.write("/var/lib/ha-cluster/haproxy-servers", "1\n");
   tree.write("/run/ha-cluster/checks", ""); // a push creates this directory before it validates keepalived.conf
   for (const { path, text } of files) tree.write(path, text);

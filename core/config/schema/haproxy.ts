@@ -89,7 +89,10 @@ export const backendOptionsSchema = z.object({
   }),
   cookie: patternStringSchema(/^[\w-]{1,64}$/, "a cookie name", "SERVERID")
     .optional()
-    .register(docs, { description: "The name of a cookie that keeps each browser on one server" }),
+    .register(docs, {
+      description: "The name of a cookie that keeps every browser [on one server](load-balancing.md#stickiness)",
+      default: "only visitors with a session get such a cookie",
+    }),
   httpReuse: oneOf("never", "safe", "aggressive", "always").register(docs, {
     description: "Which requests may [reuse a connection to a server](load-balancing.md#connection-reuse)",
     default:

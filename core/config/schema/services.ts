@@ -132,9 +132,9 @@ export const servicesSchema = z
             limits: "each starts with `/`",
           }),
         redirect: booleanSchema().optional().register(docs, {
-          description: "Whether HTTP requests are redirected to the HTTPS port",
-          default: "`false`",
-          limits: "needs `http` and `https`",
+          description: "Whether HTTP requests are [redirected to the HTTPS port](load-balancing.md#redirect-to-https)",
+          default: "for the names in the certificate, unless it is self-signed",
+          limits: "needs `http` and `https`; always on with `basicAuth`",
         }),
         timeouts: z
           .strictObject({

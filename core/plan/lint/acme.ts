@@ -21,7 +21,7 @@ export function* checkAcmeRequirements(spec: Spec, { loadBalancers }: Plan): Ite
       yield {
         path,
         cause: `the CA validates domains on port 80, but no service has \`http: 80\`${closedVip === undefined ? "" : ` on the VIP ${closedVip}`}`,
-        hint: "add `http: 80` to the service that uses the certificate, and `redirect: true` to send clients to HTTPS",
+        hint: "add `http: 80` to the service that uses the certificate",
       };
     if (outdated)
       yield {

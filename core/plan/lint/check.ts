@@ -10,6 +10,7 @@ import { warnTooManyDatabaseConnections } from "./connections";
 import { checkFirewall } from "./firewall";
 import { checkListeners } from "./listeners";
 import { warnGroupsWithoutRedundancy } from "./redundancy";
+import { checkTcpBypasses } from "./tcpBypass";
 import { checkTimers, warnSlowFailover } from "./timers";
 import { checkVips } from "./vips";
 import { checkVrrp } from "./vrrp";
@@ -30,6 +31,7 @@ export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHI
     ...checkVrrp(spec, planned),
     ...checkListeners(spec, planned),
     ...checkBackendOptions(spec, planned),
+    ...checkTcpBypasses(spec, planned),
     ...checkFirewall(spec, planned),
     ...checkCertificates(spec, planned, now, deployed),
     ...checkAcmeRequirements(spec, planned),

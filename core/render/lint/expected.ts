@@ -1,5 +1,5 @@
 import { type FirewallRule, firewallZoneOf } from "../../plan/firewall";
-import { type Bind, metricsBinds } from "../../plan/haproxy";
+import { type Bind, getRuleBackend, metricsBinds } from "../../plan/haproxy";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import type { VirtualAddress } from "../../plan/vrrp";
 import { MONITORING_PORTS, NODE_METRICS_BACKEND } from "../../tiers/monitoring/monitoring";
@@ -20,10 +20,7 @@ export function listExpectedHaproxySettings(node: PlannedServer): string[] {
     ].join(" with ");
   return [
     ...frontends.flatMap(({ name, mode, binds, rules }) => {
-      const routes = rules
-        .map((rule) => rule.forwardedHttps ?? rule)
-        .flatMap(({ action }) => ("backend" in action ? [action.backend] : []))
-        .map((backend) => `routes to ${backend}`);
+      const routes = rules.map((rule) => `routes to ${getRuleBackend(rule)}`);
       return prefixEachSetting(`frontend ${name}`, [
         `has mode ${mode}`,
         ...binds.map(describeBind),

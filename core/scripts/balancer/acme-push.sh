@@ -13,13 +13,18 @@ acme_create_initial_certificates() {
     validate_has_staged_file "$ACME_CERTIFICATES" || return 0
     while read -r name _ _ _ domain _; do
         mkdir -p "$ACME_STATE/$name"
-        ! acme_is_usable "$ACME_PEM_DIR/$name.pem" || continue
-        if ! print_existing_certificate "$domain" >"$INCOMING/initial.pem"; then
-            log "acme: found no certificate for $domain on this server; clients get a self-signed one until it is issued"
-            print_placeholder_certificate >"$INCOMING/initial.pem"
-        fi
-        install_file_atomically "$INCOMING/initial.pem" "$ACME_PEM_DIR/$name.pem"
+        acme_is_usable "$ACME_PEM_DIR/$name.pem" || create_initial_certificate "$name" "$domain"
+        acme_write_names "$name"
     done <"$VIEW$ACME_CERTIFICATES"
+}
+
+# create_initial_certificate NAME DOMAIN
+create_initial_certificate() {
+    if ! print_existing_certificate "$2" >"$INCOMING/initial.pem"; then
+        log "acme: found no certificate for $2 on this server; clients get a self-signed one until it is issued"
+        print_placeholder_certificate >"$INCOMING/initial.pem"
+    fi
+    install_file_atomically "$INCOMING/initial.pem" "$ACME_PEM_DIR/$1.pem"
 }
 
 # print_existing_certificate DOMAIN: searches the files and folders that the live haproxy.cfg names after "crt", and then

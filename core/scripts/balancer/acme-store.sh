@@ -15,6 +15,7 @@ ACME_PLACEHOLDER_HEADER='# placeholder' # the first line of a self-signed certif
 
 # Has one folder per certificate, with these files:
 #   issued          a new certificate that is not installed yet
+#   names           the DNS names of the installed certificate, which HAProxy redirects to HTTPS; none if it is self-signed
 #   failure-DIGEST  "UNIX_TIME COUNT MESSAGE" of the last failed order
 ACME_STATE=$STATE/acme
 
@@ -47,7 +48,27 @@ acme_install_best_certificates() {
             if tar -xOf - "$name.pem" <"$archive" >"$1/candidate" 2>/dev/null; then install_if_better "$name" "$digest" "$1/candidate"; fi
         done
         acme_is_loaded "$ACME_PEM_DIR/$name.pem" || load_into_haproxy "$ACME_PEM_DIR/$name.pem"
+        if acme_is_loaded "$ACME_PEM_DIR/$name.pem"; then
+            acme_write_names "$name"
+            load_names_into_haproxy "$ACME_STATE/$name/names"
+        fi
     done
+}
+
+# acme_write_names NAME
+acme_write_names() {
+    local pem="$ACME_PEM_DIR/$1.pem" path="$ACME_STATE/$1/names"
+    mkdir -p "${path%/*}"
+    if [ "$(openssl x509 -in "$pem" -noout -subject_hash)" != "$(openssl x509 -in "$pem" -noout -issuer_hash)" ]; then
+        openssl x509 -in "$pem" -noout -ext subjectAltName 2>/dev/null | grep -oP 'DNS:\K[\w*.-]+' | sort -u
+    fi >"$path.new"
+    if cmp -s "$path.new" "$path"; then rm "$path.new"; else sync "$path.new" && mv "$path.new" "$path"; fi
+}
+
+# load_names_into_haproxy FILE: has no effect if no service redirects by this file.
+load_names_into_haproxy() {
+    [ "$(echo "show acl $1" | send_to_haproxy | awk '/^0x/ { print $2 }' | sort -u)" != "$(sort -u "$1")" ] || return 0
+    { echo "clear acl $1" && sed "s|^|add acl $1 |" "$1"; } | paste -s -d ';' | send_to_haproxy >/dev/null
 }
 
 # install_if_better NAME DIGEST FILE

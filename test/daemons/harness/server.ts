@@ -21,6 +21,7 @@ function renderAcceptHeader(key: string | undefined): string {
  *   /close         responds, and then stops listening
  *   /?status=204   responds with that status
  *   /?after=2      responds after that many seconds
+ *   /?cookie=TEXT  responds with that Set-Cookie header
  *   /upload        responds once the request body has arrived
  *   /events        streams three lines, each with the time at which it was sent
  *   /hold          never responds
@@ -55,6 +56,8 @@ for (const endpoint of process.argv.slice(2)) {
     if (url !== "/checked" && !headers.some(([name]) => name === "x-forwarded-for")) lastHealthCheck = received;
     if (url === "/close") server.close();
     response.setHeader("X-Served-By", address!);
+    const cookie = /[?&]cookie=([^&]*)/.exec(url!)?.[1];
+    if (cookie) response.setHeader("Set-Cookie", decodeURIComponent(cookie));
     if (url!.startsWith("/set-health?")) {
       healthQuery = url!;
       response.end();

@@ -68,7 +68,7 @@ async function bootBalancer(name: string): Promise<Machine> {
 
 /** Pushes the rendered secrets and files of a stack with one certificate, and returns the output. */
 async function deploy(machine: Machine, certificate: RawStack, name = "www"): Promise<string> {
-  const web = { http: 80, https: 443, redirect: true, certificate: name, servers: "app", healthCheck: "/healthz" };
+  const web = { http: 80, https: 443, certificate: name, servers: "app", healthCheck: "/healthz" };
   const plan = createPlan(testNetworkSpec({ certificates: { [name]: certificate }, services: { web } }));
   const node = plan.loadBalancers.find(({ id }) => id.endsWith(machine === lb1 ? "1" : "2"))!;
   const configured = { root: rootSecret, vrrpPassword: "s3cr3tPW", certificateKeys: { [name]: supplied.privateKey } };
@@ -169,6 +169,8 @@ test("a cluster is built before DNS points at it, and does not repeat the failed
   await runRenewalService(lb1);
   assert.equal(await pebble.countOrders(), orders);
   assert.equal(await client.get(`https://${IPV4_VIP}/`, 10), "served");
+  const plain = await pebble.machine.output(`curl -s -H 'Host: www.example.com' http://${IPV4_VIP}/`);
+  assert.equal(plain, "served", "clients must not be redirected to the placeholder");
   assert.match(await verify(), /^drift lb1 www: the last order failed: .*example\.com.*\ndrift lb2 www: .*$/);
 });
 
@@ -183,11 +185,11 @@ test("once DNS is set, one order gives every load balancer the certificate", asy
 });
 
 test("challenges for other hosts and malformed tokens are routed like any request", async () => {
-  const getStatus = (host: string, token: string): Promise<string> =>
-    pebble.machine.output(`curl -so /dev/null -w '%{http_code}' http://${host}/.well-known/acme-challenge/${token}`);
-  assert.equal(await getStatus("www.example.com", "a-b_C"), "200");
-  assert.equal(await getStatus("www.example.com", "a.html"), "301");
-  assert.equal(await getStatus(IPV4_VIP, "a-b_C"), "301");
+  const get = (host: string, token: string): Promise<string> =>
+    pebble.machine.output(`curl -s -w ' %{http_code}' http://${host}/.well-known/acme-challenge/${token}`);
+  assert.match(await get("www.example.com", "a-b_C"), /^a-b_C\.\S+ 200$/);
+  assert.equal(await get("www.example.com", "a.html"), "301", "the issued certificate turns the redirect on");
+  assert.equal(await get(IPV4_VIP, "a-b_C"), "served 200");
 });
 
 test("certificates are shared only with clients that have this cluster's identity", async () => {

@@ -42,7 +42,7 @@ describe("releases that did not record what they serve", () => {
     const plan = planStack({ ...STACKS["dual-stack"], certificates });
     assert.match(
       describeLostAccess(plan, parseDeployedState(releasedState("a8e81376"))).join("\n"),
-      /^https:.*: the certificate changes; clients REJECT it for names other than example.com$/,
+      /^https:.*: the certificate changes; clients REJECT it for names other than example.com$/m,
     );
   });
 

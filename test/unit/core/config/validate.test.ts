@@ -32,7 +32,6 @@ test("omitted optional keys get their defaults", () => {
         http: 80,
         hosts: [],
         paths: [],
-        redirect: false,
         timeouts: {},
         healthCheck: {},
         underscoresInHeaders: false,

@@ -289,7 +289,8 @@ describe("lost access is judged by request, not by key", () => {
   });
 
   test("a certificate must still cover its names, and be trusted", () => {
-    const ordered = (...domains: string[]): RawStack => web(HTTPS, { certificates: { www: acme(...domains) } });
+    const ordered = (...domains: string[]): RawStack =>
+      web({ ...HTTPS, redirect: false }, { certificates: { www: acme(...domains) } });
     assertLoss(
       ordered("example.com", "www.example.com"),
       ordered("www.example.com", "shop.example.com"),
@@ -297,6 +298,11 @@ describe("lost access is judged by request, not by key", () => {
     );
     assertLoss(ordered("www.example.com"), web(HTTPS), /^https:\/\/www.example.com\/: .* self-signed/);
     assertLoss(web(HTTPS), ordered("www.example.com"));
+  });
+
+  test("the first certificate from a CA turns on the redirect for its names", () => {
+    const issued = web(HTTPS, { certificates: { www: acme("www.example.com") } });
+    assertLoss(web(HTTPS), issued, "http://www.example.com/: redirected to HTTPS");
   });
 
   test("the `haproxy` keys apply to all services", () => {
