@@ -145,6 +145,7 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
       // Admit the whole internal network, because peers may not have a new server's address yet. If they dropped its
       // queries, the new server would treat them as down and run their jobs a second time.
       ...(hasElections ? [tcp(HAPROXY_AGENT_PORT, internal, "election for scheduled jobs")] : []),
+      tcp(HAPROXY_AGENT_PORT, apps, "an application server asks the others for their last rollout"),
       tcp(RELEASE_TRANSFER_PORT, apps, "an application server takes its release from another"),
       ping,
     ],

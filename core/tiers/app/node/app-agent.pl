@@ -4,6 +4,7 @@ use strict;
 use IO::Socket::INET;
 
 my $LEAVING = "/run/ha-cluster/leaving"; # see leaving.sh
+my $CATCHING_UP = "/run/ha-cluster/catching-up"; # see catch-up.sh
 my $listener = IO::Socket::INET->new(LocalAddr => $ARGV[0], LocalPort => $ARGV[1], Listen => 128, ReuseAddr => 1)
     or die "cannot listen on port $ARGV[1] of $ARGV[0]: $!\n";
 
@@ -34,5 +35,5 @@ my $inode = (stat($0))[1];
 while ((stat($0))[1] == $inode) {
     my $asker = $listener->accept or next;
     # By weights, as "ready" would end an operator's drain too (haproxy's configuration manual, agent-check).
-    syswrite($asker, (-e $LEAVING ? "0%\n" : "100%\n") . report_to_peer($asker->peerhost));
+    syswrite($asker, (-e $LEAVING || -e $CATCHING_UP ? "0%\n" : "100%\n") . report_to_peer($asker->peerhost));
 }

@@ -24,7 +24,7 @@ const FIRST_BUILD: Record<string, [count: number, path: string]> = {
   network: [1, "(quota of networks)"],
   subnet: [1, "(quota of subnets)"],
   security_group: [4, "(quota of security groups)"],
-  security_group_rule: [45, "(quota of security group rules)"],
+  security_group_rule: [46, "(quota of security group rules)"],
 };
 
 test("an insufficient quota is reported before anything is created, and an exactly sufficient quota passes", async () => {

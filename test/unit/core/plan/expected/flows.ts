@@ -90,7 +90,7 @@ function expectedTrafficByZone(
     app: [
       tcp("appServers", SSH_PORT, balancers),
       ...spec.appServers.map((group) => tcp(`appServers.${group.name}.port`, group.port, balancers)),
-      tcp("appServers", HAPROXY_AGENT_PORT, balancers),
+      tcp("appServers", HAPROXY_AGENT_PORT, [...balancers, ...members.app.ipv4]),
       tcp("appServers", RELEASE_TRANSFER_PORT, members.app.ipv4),
       ping,
     ],
