@@ -71,13 +71,15 @@ export function renderSessionCookieRules({ sessionCookie: name, servers }: Backe
 
 /** Renders the rules that follow the cookie. haproxy itself skips a server that is down. */
 export function renderSessionRoutes(
-  { name: backend, sessionCookie, servers }: Backend,
+  { name: backend, balance, sessionCookie, servers }: Backend,
   { release }: HaproxyPlan,
 ): string {
   if (!sessionCookie || servers.length < 2) return "";
   const primaries = servers.filter(({ backup }) => !backup);
   const hasBackups = primaries.length > 0 && primaries.length < servers.length;
   return renderLines(
+    // With round robin, other requests leave a server after one failed connection. These would wait for every retry.
+    balance === "roundrobin" && "option redispatch 1",
     ...(hasBackups ? primaries.map(({ name }) => `acl has-primary srv_is_up(${name})`) : []),
     ...servers.map(({ name, cookie, backup }) => {
       const isSelected = `{ var(txn.cookie) -m beg ${cookie!} }${backup && hasBackups ? " !has-primary" : ""}`;

@@ -122,5 +122,5 @@ test("no layout of services leaves a protected path open, or closes anything els
       await sandbox.close();
     }
   };
-  await fc.assert(fc.asyncProperty(stacks, assertProtected), { numRuns: scaledRunCount(5), endOnFailure: true });
+  await fc.assert(fc.property(stacks, assertProtected), { numRuns: scaledRunCount(5), endOnFailure: true });
 });

@@ -74,7 +74,8 @@ for (const release of TESTABLE_RELEASES)
       assert.doesNotMatch(visit("/", "old=; Expires=Thu, 01 Jan 1970 00:00:01 GMT").cookies.join(), /Max-Age/);
       const { server } = visit("/", "sid=1; Expires=Fri, 01 Jan 2100 00:00:00 GMT");
       visit("/", "flash=1");
-      for (const _ of [1, 2]) assert.equal(visit("/", undefined, "--junk-session-cookies").server, server);
+      const visitAfterRestart = () => visit("/", undefined, "--junk-session-cookies").server;
+      assert.deepEqual([visitAfterRestart(), visitAfterRestart()], [server, server]);
     });
 
     test("the cookie reaches the subdomains and cross-site requests that the session reaches", () => {
