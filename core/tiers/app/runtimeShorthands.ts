@@ -21,6 +21,8 @@ interface RuntimeShorthand extends Pick<Runtime, "supportedOptions"> {
 /** The runtime that runs a shorthand's `command`, and whose sample application serves until there is a release. */
 const BASE_RUNTIME = "python";
 
+const STATIC_SITE_SCRIPT = `${SERVER_SCRIPTS_DIR}/serve-site.sh`;
+
 const PACKAGE_BUILD_COMMAND = "npm run build --if-present --no-update-notifier";
 
 export const RUNTIME_SHORTHANDS: Readonly<Record<string, RuntimeShorthand>> = {
@@ -37,15 +39,19 @@ export const RUNTIME_SHORTHANDS: Readonly<Record<string, RuntimeShorthand>> = {
     publishesRelease: true,
     listDefaults: ({ dependencies = "", documentRoot = "." }) => ({
       database: NO_DATABASE,
-      command: `${SERVER_SCRIPTS_DIR}/serve-site.sh ${normalizeReleasePath(documentRoot)}`,
+      command: `${STATIC_SITE_SCRIPT} ${normalizeReleasePath(documentRoot)}`,
       ...(normalizeReleasePath(dependencies) === "package.json" && { build: PACKAGE_BUILD_COMMAND }),
-      ...(documentRoot !== "." && { assets: [documentRoot] }),
+      assets: [documentRoot],
     }),
   },
 };
 
 /** Every value of `runtime`, in alphabetical order. */
 export const RUNTIME_NAMES = Object.keys({ ...RUNTIMES, ...RUNTIME_SHORTHANDS }).sort();
+
+export function isStaticSite({ command = "" }: Pick<AppOptions, "command">): boolean {
+  return command.startsWith(`${STATIC_SITE_SCRIPT} `);
+}
 
 /** Replaces a shorthand with the keys that it stands for. The group's own keys take precedence. */
 export function expandRuntimeShorthand<Group extends ShorthandGroup>(group: Group): Group {

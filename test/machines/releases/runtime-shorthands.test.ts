@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { until } from "../../../clients/poll";
 import { buildAptArchive } from "../../cloud/examples/downloads";
 import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest";
 import { assertDone } from "../harness/databases";
@@ -48,6 +49,52 @@ test("`runtime: static` serves pages, folders and the site's 404 page, but no do
   assert.doesNotMatch(await app.request("/.well-known/security.txt", "-I"), /cache-control/i);
 });
 
+test("a site publishes neither private files nor what its .htaccess files deny", async () => {
+  const hidden = ["dump.sql", "a/DB.SQL.gz", "error_log", "app.log.1", "a/app.sqlite-wal", "package.json", "yarn.lock"];
+  const denied = ['sta"ff $1/index.html', 'sta"ff $1/a/photo.png', "draft.html"];
+  const files = {
+    ...PAGES,
+    ...Object.fromEntries([...hidden, ...denied, "a/catalog.json"].map((path) => [path, "content"])),
+    'sta"ff $1/.htaccess': "AuthType Basic\nRequire valid-user",
+    ".htaccess": "<Files draft.html>\nRequire all denied\n</Files>",
+  };
+  assertDone(await app.deploy({ runtime: "static" }, files));
+  for (const path of [...hidden, ...denied, 'sta"ff $1/', "draft", "a//../dump.sql"])
+    assert.match(await requestWithStatus(`/${encodeURI(path)}`), / 404$/, path);
+  assert.equal(await requestWithStatus("/a/catalog.json"), "content 200");
+  assertDone(await app.deploy({ runtime: "static" }, { ...PAGES, 'sta"ff $1/.htaccess': "" }));
+  assert.match(await requestWithStatus(encodeURI(`/${denied[1]!}`)), / 404$/);
+});
+
+test("a prebuilt site keeps only its old scripts for a day, and a missing one is never answered with HTML", async () => {
+  const shell = { "index.html": "home", "200.html": "shell" };
+  assertDone(await app.deploy({ runtime: "static" }, { ...shell, "assets/app-1.js": "script", "offer.pdf": "offer" }));
+  assertDone(await app.deploy({ runtime: "static" }, shell));
+  assert.equal(await requestWithStatus("/assets/app-1.js"), "script 200");
+  assert.match(await requestWithStatus("/offer.pdf"), / 404$/);
+  await app.machine.output("sed -i 's/^[0-9]*/1/' /srv/app/current/.ha-cluster-assets; systemctl start app-assets");
+  assert.match(await app.request("/assets/app-1.js", "-w '%{http_code} %{content_type}'"), /\n404 text\/plain/);
+  assert.equal(await requestWithStatus("/users/ann.lee"), "shell 200");
+  assert.equal(await app.request("/packages/vue.js", "-H 'Accept: text/html'"), "shell");
+});
+
+test("a site's files get their usual types, in UTF-8 unless a page has another encoding", async () => {
+  const types = {
+    "about/index.html": "text/html; charset=utf-8",
+    "llms.txt": "text/plain; charset=utf-8",
+    "intro.md": "text/markdown; charset=utf-8",
+    ".well-known/apple-app-site-association": "application/json; charset=utf-8",
+    "font.ttf": "font/ttf",
+  };
+  const files = { ...Object.fromEntries(Object.keys(types).map((path) => [path, "Grüße"])), ...PAGES };
+  const readType = (path: string): Promise<string> => app.request(`/${path}`, "-o /dev/null -w %{content_type}");
+  assertDone(await app.deploy({ runtime: "static" }, files));
+  for (const [path, type] of Object.entries(types)) assert.equal(await readType(path), type);
+  assert.doesNotMatch(await app.machine.output("journalctl -u app -o cat"), /\[warn\]/);
+  await app.machine.output("printf 'Gr\\374\\337e' >/srv/app/current/old.html; systemctl restart app");
+  assert.equal(await until("the site", () => readType("old.html").catch(() => ""), Boolean, { seconds: 60 }), "text/html");
+});
+
 test("a site without index.html is rolled back", async () => {
   const { stderr } = await app.deploy({ runtime: "static" }, { "dist/index.html": "elsewhere" });
   assert.match(stderr, /has no \.\/index\.html\. Set appServers\.<name>\.documentRoot.*restored and applied/s);
@@ -66,7 +113,8 @@ test("a built site publishes only its documentRoot, and 200.html answers unknown
   const build = "mkdir dist && echo built | tee dist/index.html >dist/200.html";
   const files = { "package.json": JSON.stringify({ scripts: { build } }) };
   assertDone(await app.deploy({ runtime: "static", dependencies: "package.json", documentRoot: "dist" }, files));
-  for (const path of ["/", "/orders/7", "/package.json"]) assert.equal(await requestWithStatus(path), "built\n 200");
+  for (const path of ["/", "/orders/7"]) assert.equal(await requestWithStatus(path), "built\n 200");
+  assert.match(await requestWithStatus("/package.json"), / 404$/);
 });
 
 test("`runtime: node` runs the build and start scripts of package.json", async () => {

@@ -17,11 +17,14 @@ const FILES = {
     while event.get("more_body"):
         event = await receive()
         size += len(event["body"])
-    await send({"type": "http.response.start", "status": 200})
+    await send({"type": "http.response.start", "status": 200, "headers": [(b"content-type", b"text/plain")]})
     await send({"type": "http.response.body", "body": f"app {scope['scheme']} {scope['raw_path'].decode()} {size}".encode()})
 `,
   "assets/site.css": "one",
   "public/robots.txt": "robots",
+  "public/intro.md": "",
+  "public/page.html": "",
+  "public/.well-known/apple-app-site-association": "",
   "public/.env": "secret",
 };
 const KEYS = { asgi: "main:app", static: { "/static": "assets", "/": "./public/" } };
@@ -47,11 +50,22 @@ after(() => site.close());
 test("static files are served while the application is frozen", async () => {
   await app.machine.output("systemctl kill -s STOP app");
   try {
-    assert.equal(await app.request("/static/site.css?v=1", "-w ' %{content_type}'"), "one text/css");
+    assert.equal(await app.request("/static/site.css?v=1", "-w ' %{content_type}'"), "one text/css; charset=utf-8");
     assert.equal(await app.request("/robots.txt"), "robots");
   } finally {
     await app.machine.output("systemctl kill -s CONT app");
   }
+});
+
+test("text files are sent as UTF-8, but pages and the application's responses keep their own encoding", async () => {
+  const types = {
+    "/intro.md": "text/markdown; charset=utf-8",
+    "/.well-known/apple-app-site-association": "application/json; charset=utf-8",
+    "/page.html": "text/html",
+    "/static/missing.txt": "text/plain",
+  };
+  for (const [path, type] of Object.entries(types))
+    assert.equal(await app.request(path, "-o /dev/null -w %{content_type}"), type);
 });
 
 test("all other requests reach the application unchanged", async () => {

@@ -16,6 +16,7 @@ import pwd
 import re
 import shutil
 import stat
+import subprocess
 import sys
 import tarfile
 import time
@@ -37,6 +38,7 @@ NOT_AN_ASSET = re.compile(
     r"^\.|^(WEB|META)-INF$|\.(php\d*|phps|pht|phtml|phar)(\.|$)|\.(inc|jsp[fx]?|class|jar|pyc?|e?rb|pl|f?cgi|sh)$",
     re.IGNORECASE,
 )
+PAGE_RESOURCE = re.compile(r"\.([cm]?js|css|wasm|woff2?|[ot]tf|eot|a?png|jpe?g|gif|svg|webp|avif|ico)", re.IGNORECASE)
 
 
 class Asset(NamedTuple):
@@ -70,20 +72,31 @@ def read_manifest(release: Path) -> dict[Path, int]:
     return {Path(path): int(expiry) for expiry, path in re.findall(r"(?m)^(\d+) (.+)\n", text)}
 
 
+def list_denied(release: Path) -> set[Path]:
+    """Lists what a static site refuses. nginx learns that at its start, so it would serve a later copy."""
+    setting = Path("/etc/ha-cluster/document-root")
+    root = Path(setting.read_text().strip() if setting.exists() else "")
+    if not Path("/etc/app/nginx-site.conf").exists() or not (release / root).is_dir():
+        return set()
+    command = [str(Path(__file__).with_name("list-denied-paths.py")), "json", str(release / root)]
+    urls = json.loads(subprocess.check_output(command, user=APP_USER.pw_uid, group=APP_USER.pw_gid, extra_groups=[]))
+    return {root / url.lstrip("/") for url in urls}
+
+
 def list_assets(release: Path) -> Iterator[Asset]:
     if not is_read_only_folder(release, Path()):
         return
-    expiries = read_manifest(release)
+    expiries, denied = read_manifest(release), list_denied(release)
     default_expiry = int(time.time()) + KEEP_SECONDS
     pending = list(FOLDERS)
     while pending:
         folder = pending.pop()
-        if not is_read_only_folder(release, folder):
+        if folder in denied or not is_read_only_folder(release, folder):
             continue
         candidates = (each / ".htaccess" for each in [folder, *folder.parents])
         htaccess = next((str(each) for each in candidates if os.path.lexists(release / each)), "")
         for entry in (release / folder).iterdir():
-            if not is_asset_name(entry.name):
+            if not is_asset_name(entry.name) or folder / entry.name in denied:
                 continue
             path, status = folder / entry.name, entry.lstat()
             if stat.S_ISDIR(status.st_mode):
@@ -100,8 +113,13 @@ def lock_manifest() -> Iterator[IO[str]]:
         yield manifest
 
 
-def is_page(path: Path) -> bool:
-    """An asset folder with an index.html is a whole site, whose deleted pages must not stay public."""
+def is_content(path: Path) -> bool:
+    """What a site has deleted must not stay public, apart from the files that its pages load.
+
+    An asset folder with an index.html is a whole site. If it is the whole release, it can hold any kind of file.
+    """
+    if Path() in FOLDERS:
+        return not PAGE_RESOURCE.fullmatch(path.suffix)
     sites = (each for each in FOLDERS if os.path.lexists(CURRENT / each / "index.html"))
     return path.suffix == ".html" and any(each in path.parents for each in sites)
 
@@ -111,7 +129,7 @@ def add_asset(asset: Asset, content: IO[bytes], manifest: IO[str]) -> None:
     path = asset.path
     if (
         not any(each in path.parents and all(map(is_asset_name, path.relative_to(each).parts)) for each in FOLDERS)
-        or is_page(path)
+        or is_content(path)
         or asset.expiry < time.time()
         or not os.path.lexists(CURRENT / asset.htaccess)
         or not is_read_only_folder(CURRENT, path.parent, create=True)

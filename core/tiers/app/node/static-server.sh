@@ -6,9 +6,10 @@ set -eu
 STATIC_UNIT=/etc/systemd/system/app-static.service
 STATIC_NGINX_CONFIGS='/etc/app/nginx.conf /etc/app/nginx-shared.conf'
 STATIC_HAPROXY_CONFIG=/etc/app/haproxy.cfg
+STATIC_SITE_CONFIG=/etc/app/nginx-site.conf # for serve-site.sh
 UPLOAD_SPOOL=/var/cache/app-uploads
 
-static_config_files() { echo "$STATIC_UNIT $STATIC_NGINX_CONFIGS $STATIC_HAPROXY_CONFIG"; }
+static_config_files() { echo "$STATIC_UNIT $STATIC_NGINX_CONFIGS $STATIC_HAPROXY_CONFIG $STATIC_SITE_CONFIG"; }
 
 static_validate_config() {
     local config

@@ -2,8 +2,9 @@ import { posix } from "node:path";
 import { renderSystemdSandbox } from "../../../base/confinement";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
 import { CURRENT_RELEASE_SYMLINK } from "../runtime";
+import { isStaticSite } from "../runtimeShorthands";
 import { PROXIED_APP_ENDPOINT, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings";
-import { renderMainNginx, renderSharedNginx } from "./renderNginx";
+import { renderMainNginx, renderSharedNginx, renderSiteNginx } from "./renderNginx";
 import { renderProxyHaproxy } from "./renderProxyHaproxy";
 
 // The proxy on an application server. HAProxy listens on the group's port and queues the requests that need a worker.
@@ -17,6 +18,7 @@ export const PROXY_CONFIG_PATHS = {
   haproxy: "/etc/app/haproxy.cfg",
   nginx: "/etc/app/nginx.conf",
   sharedNginx: "/etc/app/nginx-shared.conf",
+  siteNginx: "/etc/app/nginx-site.conf",
 };
 
 /** The file that overrides LISTEN_ADDRESS and LISTEN_PORT in app.service. */
@@ -49,14 +51,16 @@ RestartSec=1
 LimitNOFILE=65536
 ${renderSystemdSandbox()}`;
 
-/** Renders the proxy's configuration and systemd unit. Empty if the group has no proxy. */
+/** Renders the proxy's configuration and systemd unit. Without a proxy, only a static site's nginx has a file. */
 export function renderProxyFiles(node: ProxySettings): ConfigFile[] {
-  if (!node.proxy) return [];
+  const site = isStaticSite(node) ? [file(PROXY_CONFIG_PATHS.siteNginx, renderSiteNginx(node))] : [];
+  if (!node.proxy) return site;
   const { internal, port } = PROXIED_APP_ENDPOINT;
   return [
     file(PROXY_CONFIG_PATHS.haproxy, renderProxyHaproxy(node, node.proxy)),
     file(PROXY_CONFIG_PATHS.nginx, renderMainNginx(node)),
     ...(node.shared?.length ? [file(PROXY_CONFIG_PATHS.sharedNginx, renderSharedNginx(node))] : []),
+    ...site,
     file(PROXIED_APP_ENVIRONMENT_FILE, `LISTEN_ADDRESS=${internal}\nLISTEN_PORT=${port}\n`),
     file(`/etc/systemd/system/${PROXY_UNIT}`, UNIT_TEXT),
   ];

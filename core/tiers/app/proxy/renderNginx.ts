@@ -1,6 +1,8 @@
+import { PRIVATE_FILE_PATTERN } from "../privateFiles";
 import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS } from "../runtime";
 import { getAppRuntime } from "../runtimes";
-import { listStaticFolders } from "../staticFiles";
+import { listStaticFolders, servesStaticFiles } from "../staticFiles";
+import { APPLE_ASSOCIATION_PATH, renderContentTypes } from "./contentTypes";
 import { PROXY_ERROR_HEADER, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings";
 
 const MIN_HEADER_BUFFER_BYTES = 32_768;
@@ -9,6 +11,11 @@ const MIN_HEADER_BUFFER_BYTES = 32_768;
 const FORWARD = "proxy_pass http://haproxy;";
 
 const ACCEL_PREFIX = "/.accel-redirect";
+
+const BASIC_TYPES = "    include /etc/nginx/mime.types;\n    types { text/javascript mjs; }\n";
+const FILE_TYPES = `${renderContentTypes("    ")}    # A page declares its own encoding.
+    map $sent_http_content_type $file_charset { default utf-8; ~^text/html ""; }
+`;
 
 /** Renders the nginx that serves the `static` folders on the local disk, and spools uploads. */
 export function renderMainNginx(node: ProxySettings): string {
@@ -47,6 +54,12 @@ ${renderSymlinkRule(node, "if_not_owner")}${probes.join("")}${renderLocations(no
 `;
 }
 
+/** Renders the directives of a static site's server that do not depend on its files; see serve-site.sh. */
+export function renderSiteNginx({ documentRoot = "." }: ProxySettings): string {
+  const refusal = documentRoot === "." ? `location ~* "${PRIVATE_FILE_PATTERN}" { return 404; }\n` : "";
+  return `${renderContentTypes("")}${refusal}location ~ ^${APPLE_ASSOCIATION_PATH}$ { default_type application/json; }\n`;
+}
+
 /** An image's symlinks would lead to the server's files. The application gets those requests, and resolves them itself. */
 function renderSymlinkRule(node: ProxySettings, rule: "on" | "if_not_owner"): string {
   return getAppRuntime(node).runsImages ? `        disable_symlinks ${rule};\n` : "";
@@ -54,8 +67,17 @@ function renderSymlinkRule(node: ProxySettings, rule: "on" | "if_not_owner"): st
 
 function renderLocations(node: ProxySettings): string {
   const locations = new Map([["/", FORWARD]]);
-  for (const { prefix, folder } of listStaticFolders(node))
-    locations.set(prefix, `alias ${folder}; if (!-f $request_filename) { ${FORWARD} }`);
+  const renderAlias = (path: string): string =>
+    `alias ${path}; charset $file_charset; if (!-f $request_filename) { charset off; ${FORWARD} }`;
+  // The folders are sorted, so the one with the longest prefix is the last to set the association's location.
+  for (const { prefix, folder } of listStaticFolders(node)) {
+    locations.set(prefix, renderAlias(folder));
+    if (APPLE_ASSOCIATION_PATH.startsWith(prefix))
+      locations.set(
+        `= ${APPLE_ASSOCIATION_PATH}`,
+        `default_type application/json; ${renderAlias(folder + APPLE_ASSOCIATION_PATH.slice(prefix.length))}`,
+      );
+  }
   return `        # Never serve hidden files such as .env.
         location ~ /\\.(?!well-known/) { ${FORWARD} }
 ${[...locations].map(([prefix, body]) => `        location ${prefix} { ${body} }\n`).join("")}${renderAccelRedirect(node)}`;
@@ -89,8 +111,8 @@ ${locations.join("")}            return 404;
 `;
 }
 
-function renderCommonSettings(name: string, workers: string, { maxHeaderSize = 0 }: ProxySettings): string {
-  const buffer = Math.max(MIN_HEADER_BUFFER_BYTES, maxHeaderSize);
+function renderCommonSettings(name: string, workers: string, node: ProxySettings): string {
+  const buffer = Math.max(MIN_HEADER_BUFFER_BYTES, node.maxHeaderSize ?? 0);
   const temporaryFolders = ["client_body", "fastcgi", "proxy", "scgi", "uwsgi"].map(
     (kind) => `    ${kind}_temp_path ${PROXY_RUNTIME_FOLDER}/${kind};\n`,
   );
@@ -101,9 +123,7 @@ error_log stderr;
 events { worker_connections 16384; }
 
 http {
-    include /etc/nginx/mime.types;
-    types { text/javascript mjs; }
-    default_type application/octet-stream;
+${servesStaticFiles(node) ? FILE_TYPES : BASIC_TYPES}    default_type application/octet-stream;
     access_log off;
     log_format unsent "Cannot send the file in X-Accel-Redirect; it must be a static URL or the absolute path of a file in the release or a shared folder: $upstream_http_x_accel_redirect";
     server_tokens off;
