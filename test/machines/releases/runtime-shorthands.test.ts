@@ -129,3 +129,24 @@ test("`runtime: node` runs the build and start scripts of package.json", async (
   assert.equal(await app.machine.output("systemctl show --value -p Result app"), "success");
   assert.doesNotMatch(await app.machine.output("journalctl -u app -o cat"), /npm (warn|err)/i);
 });
+
+test("a dependency's install script gets only the package manager's secrets, and `build` gets all", async () => {
+  const secrets = { API_KEY: "hidden-key", MIRROR_LOGIN: "needed-1", NPM_CONFIG_OTP: "needed-2" };
+  const search = "env; cat /proc/*/environ /etc/app-* /srv/app/*/note /srv/app/*/*/note ~/note";
+  const files = {
+    ".npmrc": "//npm.example.com/:_authToken=${MIRROR_LOGIN}",
+    "library/package.json": JSON.stringify({ name: "library", scripts: { install: `(${search}) >found 2>&1; true` } }),
+    "package.json": JSON.stringify({
+      dependencies: { library: "file:library" },
+      scripts: { build: "echo $API_KEY $DATABASE_PASSWORD | tee ~/note >note", start: "node main.js" },
+    }),
+    "main.js": 'require("http").createServer((_, response) => response.end()).listen(process.env.PORT);',
+  };
+  await app.machine.output("echo hidden-file | install -m 640 -g www-data /dev/stdin /etc/app-database-password");
+  for (const version of ["1", "2"])
+    assertDone(await app.deploy({ runtime: "node", secrets, environment: { MODE: "plain" } }, { ...files, version }));
+  const found = await app.machine.output("tr '\\0' '\\n' </srv/app/current/library/found");
+  for (const line of ["MIRROR_LOGIN=needed-1", "NPM_CONFIG_OTP=needed-2", "MODE=plain"]) assert.ok(found.includes(line), line);
+  assert.doesNotMatch(found, /hidden-|a password of the tests/);
+  assert.equal(await app.machine.output("cat /srv/app/current/note"), "hidden-key a password of the tests");
+});

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Installs a release's `dependencies`. /etc/ha-cluster/build sources this as the application's user, in the release's
-# folder, and calls one of the install_dependencies functions with the file and the URL of `packageIndex`, if any.
+# Installs a release's `dependencies`. /etc/ha-cluster/build sources this in the release's folder, and calls one of the
+# install_dependencies functions with the file and the URL of `packageIndex`, if any. That happens in both steps of
+# build-steps.sh; in the second, the functions only set the variables that `build` inherits.
 # The group's `environment` and `secrets` override the variables that are set here.
 set -eu
 
@@ -10,8 +11,10 @@ YARN_VERSION=4.19.0
 UV_VERSION=0.14.0
 DEPENDENCY_CACHE=$HOME/dependencies
 
+is_installing() { [ -n "${IS_INSTALLING-}" ]; }
+
 # follow_build_output shows a line with this prefix as a warning.
-warn_deployer() { echo "ha-cluster warning: $*"; }
+warn_deployer() { ! is_installing || echo "ha-cluster warning: $*"; }
 
 # warn_about_lock_files USED FILE…: names each FILE that exists but is not the one in use.
 warn_about_lock_files() {
@@ -65,6 +68,11 @@ install_dependencies_for_python() {
     export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 PIP_PROGRESS_BAR=off
     [ -z "$2" ] || export PIP_INDEX_URL="${PIP_INDEX_URL:-$2}"
     case $2 in http:*) export PIP_TRUSTED_HOST="${PIP_TRUSTED_HOST:-$(echo "$2" | cut -d / -f 3)}" ;; esac
+    [ -z "${PIP_INDEX_URL-}" ] || export UV_DEFAULT_INDEX="${UV_DEFAULT_INDEX:-$PIP_INDEX_URL}"
+    if ! is_installing; then
+        activate_virtual_environment
+        return
+    fi
     case $1 in *.txt) install_with_pip "$1" ;; *) install_with_uv ;; esac
 }
 
@@ -90,7 +98,6 @@ install_with_uv() {
     warn_about_lock_files "${frozen:+uv.lock and }pyproject.toml" poetry.lock pdm.lock Pipfile.lock
     create_virtual_environment
     [ -e "$tool/bin/uv" ] || pip install --quiet --upgrade --target "$tool" "uv==$UV_VERSION"
-    [ -z "${PIP_INDEX_URL-}" ] || export UV_DEFAULT_INDEX="${UV_DEFAULT_INDEX:-$PIP_INDEX_URL}"
     export UV_PYTHON="$PWD/.venv/bin/python" UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy
     "$tool/bin/uv" export $frozen --no-dev >/tmp/requirements.txt
     "$tool/bin/uv" pip install --compile-bytecode --requirement /tmp/requirements.txt
@@ -118,6 +125,7 @@ print("" if sys.argv[1] in SpecifierSet(wanted) else wanted)' "$version" 2>/dev/
 install_dependencies_for_ruby() {
     local version
     [ -z "$2" ] || export BUNDLE_MIRROR__ALL="${BUNDLE_MIRROR__ALL:-$2}"
+    is_installing || return 0
     version=$(ruby -e 'print RUBY_VERSION')
     check_version_file .ruby-version Ruby "$version" "${version%.*}"
     bundle config set --local path vendor/bundle
@@ -133,6 +141,7 @@ install_dependencies_for_php() {
     export COMPOSER_HOME=/tmp/composer COMPOSER_CACHE_DIR="$HOME/composer"
     case $2 in http:*) composer config --global secure-http false ;; esac
     [ -z "$2" ] || composer config --global repos.packagist composer "$2"
+    is_installing || return 0
     restore_dependencies vendor composer.lock composer.json patches || :
     composer install --no-dev --no-interaction --no-progress --optimize-autoloader
     save_dependencies vendor
@@ -159,12 +168,13 @@ install_dependencies_for_javascript() {
     pnpm-lock.yaml:*) install_with_pnpm $PNPM_VERSION ;;
     yarn.lock:yarn@* | package.json:yarn@*) install_with_yarn "${manager#*@}" ;;
     yarn.lock:*) if grep -q ^__metadata: yarn.lock; then install_with_yarn $YARN_VERSION; else install_with_yarn $YARN_CLASSIC_VERSION; fi ;;
-    package.json:*) npm install --include=dev ;;
+    package.json:*) ! is_installing || npm install --include=dev ;;
     *) install_with_npm "$lock" ;;
     esac
 }
 
 install_with_npm() {
+    is_installing || return 0
     if restore_dependencies node_modules "$1" package.json .npmrc patches; then
         npm install --include=dev --no-save
         # Install scripts may read the application's files, as Prisma's does.
@@ -190,6 +200,7 @@ add_package_manager() {
 
 install_with_pnpm() {
     local frozen=''
+    is_installing || return 0
     [ ! -e pnpm-lock.yaml ] || frozen=--frozen-lockfile
     add_package_manager pnpm "$1"
     pnpm install $frozen --prod=false --store-dir "$HOME/pnpm"
@@ -198,16 +209,18 @@ install_with_pnpm() {
 install_with_yarn() {
     local registry="${NPM_CONFIG_REGISTRY-}" frozen=''
     if [ "${1%%.*}" = 1 ]; then
-        add_package_manager yarn "$1"
         [ -z "$registry" ] || export YARN_REGISTRY="${YARN_REGISTRY:-$registry}"
+        is_installing || return 0
+        add_package_manager yarn "$1"
         # This version downloads from the URLs in its lock file.
         [ -z "$registry" ] || [ ! -e yarn.lock ] || sed -Ei "s#\"https://registry\.(yarnpkg\.com|npmjs\.org)/#\"${registry%/}/#" yarn.lock
         yarn install --frozen-lockfile --production=false --ignore-engines --non-interactive --no-progress
         return
     fi
-    add_package_manager @yarnpkg/cli-dist "$1"
     [ -z "$registry" ] || export YARN_NPM_REGISTRY_SERVER="${YARN_NPM_REGISTRY_SERVER:-${registry%/}}"
     case $registry in http:*) export YARN_UNSAFE_HTTP_WHITELIST='*' ;; esac
+    is_installing || return 0
+    add_package_manager @yarnpkg/cli-dist "$1"
     [ ! -e yarn.lock ] || frozen=--immutable
     # With Plug'n'Play, the default, only commands that start with `yarn` would find the packages.
     yarn config set nodeLinker node-modules

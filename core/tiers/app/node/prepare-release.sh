@@ -5,7 +5,6 @@ set -eu
 
 BUILD_SCRIPT=/etc/ha-cluster/build # installs `dependencies` and runs `build`; absent if the group has neither key
 BUILD_DIR=$APP_ROOT/.ha-cluster-build # accessible only to root, so the running application cannot alter a build
-BUILD_HOME=/run/app-build # a build's HOME: a bind mount of $BUILD_DIR/home; see prepare_build_home
 BUILD_SOURCE_FILE=.ha-cluster-source.tar # in a built release: its files before the build
 BUILD_OUTPUT_MAX_LINES=1000 # Pulumi keeps the output of a push in its state
 WRITABLE_FOLDERS_FILE=/etc/ha-cluster/writable-folders # one path per line, relative to the release
@@ -52,14 +51,7 @@ run_release_build() {
     install -d -o www-data -g www-data "$copy"
     { pack_release_source "$release" >"$source" && (cd "$copy" && as_app_user tar -xp --warning=no-timestamp) <"$source"; } ||
         fail "cannot copy $1 for its build. Check that www-data can read all of its files, and that the disk is not full."
-    : >"$INCOMING/script-output"
-    # The running application takes precedence if CPU or memory is short.
-    run_release_script $BUILD_SCRIPT "$release" --unit app-build -p CPUWeight=20 -p OOMScoreAdjust=500 \
-        -p Group="$APP_HELPER_GROUP" -p SupplementaryGroups=www-data \
-        -p BindPaths="$copy:$release $BUILD_DIR/home:$BUILD_HOME" --setenv HOME=$BUILD_HOME >"$INCOMING/build-errors" &
-    follow_build_output $!
-    wait $! || fail "the build failed, so $1 was not activated:
-$(cat "$INCOMING/build-errors")"
+    run_build_steps "$1" "$copy"
     detach_release_build "$copy"
     record_finished_build "$copy"
     chmod 0600 "$source"
@@ -80,7 +72,7 @@ pack_release_source() {
     fi
 }
 
-# follow_build_output PID: prints the build's lines until that process exits. Their prefix is a protocol token; see
+# follow_build_output PID LOG: prints the build's lines until that process exits. Their prefix is a protocol token; see
 # rollOutRelease.ts. This polls a file, so a slow or lost connection cannot disturb the build.
 follow_build_output() {
     local output="$INCOMING/script-output" shown=0 count is_running=yes
@@ -92,7 +84,7 @@ follow_build_output() {
             awk 'sub(/^ha-cluster warning:/, "warning:") { print; next } NF { print "| " substr($0, 1, 1000) }' 2>/dev/null || :
         shown=$count
     done
-    [ "$shown" -lt $BUILD_OUTPUT_MAX_LINES ] || log "| (the rest of the output goes to $STATE/build.log)"
+    [ "$shown" -lt $BUILD_OUTPUT_MAX_LINES ] || log "| (the rest of the output goes to $2)"
 }
 
 replace_release_folder() {
@@ -125,8 +117,8 @@ create_release_for_rebuild() {
 # next. So the folder is emptied when another deploy key builds, and whenever the group's keys have changed.
 prepare_build_home() {
     local user
-    user="${DEPLOYER-} $(sha256sum "$DEPLOY_KEYS_FILE" 2>/dev/null || :)"
-    grep -qsxF -e "$user" "$BUILD_DIR/home-user" || rm -rf "${BUILD_DIR:?}/home"
+    user="key ${DEPLOYER-} $(sha256sum "$DEPLOY_KEYS_FILE" 2>/dev/null || :)"
+    grep -qsxF -e "$user" "$BUILD_DIR/home-user" || rm -rf "${BUILD_DIR:?}/home" "$INSTALL_HOME_DIR"
     printf '%s\n' "$user" >"$BUILD_DIR/home-user"
     [ -d "$BUILD_DIR/home" ] || install -d -o www-data -g www-data "$BUILD_DIR/home"
 }
@@ -148,7 +140,7 @@ detach_release_build() {
 discard_release_build() {
     [ -d "$BUILD_DIR" ] || return 0
     systemctl stop app-build 2>/dev/null || :
-    rm -rf "$BUILD_DIR/release" "$BUILD_DIR/unbuilt" "$BUILD_DIR/built.tar" "$BUILD_DIR/source.tar"
+    rm -rf "$BUILD_DIR/release" "$BUILD_DIR/unbuilt" "$BUILD_DIR/built.tar" "$BUILD_DIR/source.tar" "$BUILD_DIR/step"
 }
 
 # prepare_release_folders RELEASE_DIR: creates the release's shared and writable folders.

@@ -21,6 +21,7 @@ set -eu
 . "$HERE/share-build.sh"
 . "$HERE/prepare-release.sh"
 . "$HERE/app-data.sh"
+. "$HERE/build-steps.sh"
 . "$HERE/static-server.sh"
 . "$HERE/connection-urls.sh"
 . "$HERE/workers.sh"
