@@ -36,11 +36,6 @@ export async function readDeploymentAuthor(folder: string, file: string): Promis
   };
 }
 
-/** Returns those of the paths in `folder` that git ignores. */
-export async function listIgnoredPaths(folder: string, paths: readonly string[]): Promise<string[]> {
-  return (await runGit(folder, "-c", "core.quotePath=false", "check-ignore", "--", ...paths))?.split("\n") ?? [];
-}
-
 /** Returns the folder's abbreviated commit, with `-dirty` if tracked files have changed. Undefined outside git. */
 export function describeCheckout(folder: string): Promise<string | undefined> {
   return runGit(folder, "describe", "--always", "--dirty", "--exclude=*");

@@ -10,8 +10,9 @@ import { createPrivateFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
 import { hashStream, readArchiveHashAndSize } from "./hashStream";
 import { checkGzipFile } from "./checkGzipFile";
+import { checkIgnoredFiles } from "./checkIgnoredFiles";
 import { findProjectFiles } from "./findProjectFiles";
-import { findIgnoredEnvFiles, listReleasePaths } from "./listReleasePaths";
+import { listReleasePaths } from "./listReleasePaths";
 import { readImageRelease } from "./images/readImageRelease";
 import { readTarEntries } from "./readTarEntries";
 import { readZipEntries } from "./readZipEntries";
@@ -129,13 +130,13 @@ export async function readReleases(
       });
     } else {
       result.problems.push(...checkDependencyFile(settings, found.entries));
-      if (isFolder) result.warnings.push(...(await checkEnvFiles(path, file, found.entries)));
-      else if (settings.exclude?.length)
-        result.problems.push({
-          path: formatKeyPath(["appServers", name, "exclude"]),
-          cause: `applies only to a folder, and ${quote(from)} is an archive`,
-          hint: "remove it, and leave the files out when you create the archive",
-        });
+      for (const key of ["exclude", "include"] as const)
+        if (!isFolder && settings[key]?.length)
+          result.problems.push({
+            path: formatKeyPath(["appServers", name, key]),
+            cause: `applies only to a folder, and ${quote(from)} is an archive`,
+            hint: "remove it, and choose the files when you create the archive",
+          });
       result.releases[name] = {
         from,
         path: await chooseReleasePath(
@@ -149,8 +150,11 @@ export async function readReleases(
       };
       // A release that the servers already have must not block other changes.
       const isDeployed = result.releases[name].path === deployed.releases[name]?.path;
+      const paths = found.entries.map((entry) => entry.path).filter((each) => each !== BUILD_SETTINGS_ENTRY);
+      const ignored = isFolder ? await checkIgnoredFiles(file, paths, settings) : undefined;
       (isDeployed ? result.warnings : result.problems).push(
-        ...checkProjectFiles(path, found.entries, isFolder ? file : undefined),
+        ...checkProjectFiles(path, paths, isFolder ? file : undefined),
+        ...(ignored ? [{ path, ...ignored }] : []),
       );
       const paths = !isDeployed && group.some(mustShareUploads) ? found.entries.map((entry) => entry.path) : [];
       const uploads = describeUnsharedUploads(paths, settings);
@@ -165,17 +169,7 @@ function describeReadError(error: unknown): string {
   return code === undefined ? message : `cannot be read: ${message}`;
 }
 
-async function checkEnvFiles(key: string, folder: string, entries: readonly ReleaseEntry[]): Promise<Problem[]> {
-  const paths = entries.map(({ path }) => path);
-  return (await findIgnoredEnvFiles(folder, paths)).map((file) => ({
-    path: key,
-    cause: `contains ${quote(file)}, which git ignores, so this machine's own settings may be deployed`,
-    hint: `add \`exclude: [${file}]\` to the group, and move the values to \`environment\` and \`secrets\``,
-  }));
-}
-
-function checkProjectFiles(key: string, entries: readonly ReleaseEntry[], folder: string | undefined): Problem[] {
-  const paths = entries.map(({ path }) => path);
+function checkProjectFiles(key: string, paths: readonly string[], folder: string | undefined): Problem[] {
   const files = findProjectFiles(paths, folder);
   if (files.length === 0) return [];
   return [

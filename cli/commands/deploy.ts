@@ -57,7 +57,6 @@ async function deploy(options: DeployOptions, path: string): Promise<number> {
     const local = RUNTIMES[settings.runtime]?.runsImages
       ? await readLocalImage(path, connection.servers[0]!)
       : await readLocalRelease(path, settings, [target, key ?? []].flat());
-    for (const warning of local.warnings) console.error(`warning: ${warning}`);
     try {
       const release = await deployRelease(connection, local, force);
       if (errors.length === 0)

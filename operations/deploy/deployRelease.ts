@@ -4,7 +4,7 @@ import { type DeploySession, DeployStepError, withDeploySessions } from "./deplo
 import { EXPORT_HINT } from "./deployTarget";
 import type { LocalRelease } from "./readLocalRelease";
 import { printStep, rollOutRelease, runOnAll } from "./rollOutRelease";
-import { uploadRelease } from "./uploadRelease";
+import { isReleaseUploaded, uploadRelease } from "./uploadRelease";
 
 /**
  * Uploads a release to all connected servers, and rolls it out.
@@ -20,6 +20,7 @@ export async function deployRelease(connection: GroupConnection, local: LocalRel
       `Nothing was deployed, because the target file lacks these servers of group ${group}: ${unlistedAddresses.join(", ")}. ${EXPORT_HINT}`,
     );
   return withDeploySessions(servers, async (sessions) => {
+    await refuseNewPrivateFiles(sessions, local);
     const running = sessions.map((session) => session.running);
     // The same files must not bring back the build that a rebuild has replaced.
     const names = (await installOnAll(sessions, group, local)).map(
@@ -32,6 +33,14 @@ export async function deployRelease(connection: GroupConnection, local: LocalRel
       console.error(STALE_BUILD_WARNING);
     return names[0]!;
   });
+}
+
+/** Repeating the deployment of the running release publishes nothing new, so it gets only a warning. */
+async function refuseNewPrivateFiles(sessions: DeploySession[], local: LocalRelease): Promise<void> {
+  if (local.refusal === undefined) return;
+  const server = sessions.find(({ running, installed }) => running === installed[0]);
+  if (!server || !(await isReleaseUploaded(server, local))) throw new Error(`Nothing was deployed: ${local.refusal}`);
+  console.error(`warning: ${local.refusal}`);
 }
 
 /** Returns the release's name on each server. */

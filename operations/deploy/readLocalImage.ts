@@ -16,7 +16,7 @@ import type { LocalRelease } from "./readLocalRelease";
 
 /** Turns an image archive or reference into a release. A server resolves the tag, because it has the registry's login. */
 export async function readLocalImage(source: string, server: ConnectedServer): Promise<LocalRelease> {
-  const release = { folder: createPrivateFolder("release"), excludedPaths: [], warnings: [] };
+  const release = { folder: createPrivateFolder("release"), excludedPaths: [] };
   if (isImageArchive(source)) {
     const archive = await readImageArchive(source).catch((error: unknown) => {
       const { code, message } = error as NodeJS.ErrnoException;

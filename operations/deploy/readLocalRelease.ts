@@ -1,8 +1,9 @@
 import { mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { checkIgnoredFiles } from "../../clients/checkIgnoredFiles";
 import { findProjectFiles } from "../../clients/findProjectFiles";
 import { describeCheckout } from "../../clients/git";
-import { findIgnoredEnvFiles, listReleasePaths } from "../../clients/listReleasePaths";
+import { listReleasePaths } from "../../clients/listReleasePaths";
 import { createPrivateFolder } from "../../clients/privateFolder";
 import type { DeploySettings } from "../../core/tiers/app/deployKeys";
 import { normalizeReleasePath } from "../../core/tiers/app/options";
@@ -16,7 +17,8 @@ export interface LocalRelease {
   /** The files and folders that are not uploaded, relative to `folder`. */
   excludedPaths: string[];
   commit: string | undefined;
-  warnings: string[];
+  /** Why the release may only be deployed if the servers already have it. */
+  refusal?: string;
 }
 
 /** @param privateFiles files that are left out if they are inside the folder, such as the deploy key */
@@ -43,14 +45,14 @@ export async function readLocalRelease(
       throw new Error(`it lacks ${dependencies}, the group's \`dependencies\`. Give the application's top folder`);
     const uploads = settings.folders && describeUnsharedUploads(paths, settings.folders);
     if (uploads) throw new Error(`it ${uploads.cause}. Ask the operator to ${uploads.hint}`);
+    const ignored = isFolder ? await checkIgnoredFiles(folder, paths, settings) : undefined;
     return {
       folder,
       excludedPaths: listExcludedPaths(folder, paths),
       commit: await describeCheckout(isFolder ? folder : dirname(path)),
-      warnings: (await findIgnoredEnvFiles(folder, paths)).map(
-        (file) =>
-          `the release contains ${file}, which git ignores. Ask the operator to add it to the group's \`exclude\``,
-      ),
+      ...(ignored && {
+        refusal: `${path} ${ignored.cause}. Deploy a clean checkout, or have the operator ${ignored.hint}`,
+      }),
     };
   } catch (error) {
     throw new Error(`Cannot deploy ${path}: ${(error as Error).message}`, { cause: error });

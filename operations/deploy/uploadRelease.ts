@@ -6,8 +6,23 @@ import type { LocalRelease } from "./readLocalRelease";
 const UPLOAD_TIMEOUT_MS = 3600_000;
 
 /** Makes the server's upload folder match the release, and describes what was sent. */
-export async function uploadRelease({ name, ssh }: ConnectedServer, release: LocalRelease): Promise<string> {
+export async function uploadRelease(server: ConnectedServer, release: LocalRelease): Promise<string> {
+  const stdout = await runRsync(server, release);
+  const [files = 0, bytes = 0] = [/files transferred: ([\d,]+)/, /^sent ([\d,]+) bytes/m].map((pattern) =>
+    Number(pattern.exec(stdout)?.[1]?.replaceAll(",", "") ?? 0),
+  );
+  return `uploaded ${files} changed ${files === 1 ? "file" : "files"}, ${Math.ceil(bytes / 1024)} KiB`;
+}
+
+/** Whether the server's last upload had the same files. Sends only their names and checksums. */
+export async function isReleaseUploaded(server: ConnectedServer, release: LocalRelease): Promise<boolean> {
+  // An item that starts with a dot differs only in its attributes.
+  return !/^[<>ch*][fdLDS]\S{6,}/m.test(await runRsync(server, release, "--dry-run", "--itemize-changes"));
+}
+
+async function runRsync({ name, ssh }: ConnectedServer, release: LocalRelease, ...options: string[]): Promise<string> {
   const args = [
+    ...options,
     // Compare checksums, because a fresh checkout has new times on all files, and a reproducible build on none.
     ...["--recursive", "--links", "--times", "--checksum", "--compress", "--stats"],
     ...["--perms", "--chmod=u=rwX,go=rX,ug-s", "--delete", "--delete-excluded", "--from0", "--exclude-from=-"],
@@ -19,10 +34,7 @@ export async function uploadRelease({ name, ssh }: ConnectedServer, release: Loc
     timeout: UPLOAD_TIMEOUT_MS,
   });
   if (code !== 0) throw new DeployStepError(`${name}: the upload failed:\n${stderr.trim()}`);
-  const [files = 0, bytes = 0] = [/files transferred: ([\d,]+)/, /^sent ([\d,]+) bytes/m].map((pattern) =>
-    Number(pattern.exec(stdout)?.[1]?.replaceAll(",", "") ?? 0),
-  );
-  return `uploaded ${files} changed ${files === 1 ? "file" : "files"}, ${Math.ceil(bytes / 1024)} KiB`;
+  return stdout;
 }
 
 export async function requireRsync(): Promise<void> {

@@ -9,7 +9,7 @@ import { RUNTIMES } from "../../tiers/app/runtimes";
 import { quote } from "../schema/messages";
 import type { Group, GroupProblem } from "./appGroup";
 
-const KEYS_OF_A_DOCKERFILE = ["build", "exclude", "packages"] as const;
+const KEYS_OF_A_DOCKERFILE = ["build", "exclude", "include", "packages"] as const;
 
 /** Validates the keys of an application group that concern container images. */
 export function* checkImageKeys(group: Group): Generator<GroupProblem> {

@@ -18,6 +18,7 @@ const KEYS_THAT_NEED_A_RELEASE = [
   "workers",
   "jobs",
   "exclude",
+  "include",
   "dependencies",
   "build",
   ...ENTRY_POINT_KEYS,

@@ -7,7 +7,7 @@ export const DEPLOY_USER = "ha-deploy";
 export const DEPLOY_SETTINGS_FILE = "/etc/ha-cluster/deploy-settings";
 
 /** What a server tells `ha-cluster deploy` about its group. Clients may be of another version: only add fields. */
-export interface DeploySettings extends Pick<AppOptions, "dependencies" | "exclude" | "jar"> {
+export interface DeploySettings extends Pick<AppOptions, "dependencies" | "exclude" | "include" | "jar"> {
   group: string;
   runtime: string;
   /** The internal addresses of all servers of the group. */

@@ -73,6 +73,7 @@ export const APP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
     "restart",
     "If the list of files changes, they are rolled out as a new release",
   ),
+  "appServers.<name>.include": defineStackKeyEffect("nothing", "The change applies to the next release"),
   "appServers.<name>.assets": defineStackKeyEffect(
     "reload",
     "Nothing restarts. The change applies fully from the next release. Only an image restarts, one server at a time",

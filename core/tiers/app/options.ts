@@ -36,6 +36,15 @@ export const appOptionsSchema = z.object({
         "A list of files to [leave out of the release](deploy.md#leave-files-out), in the syntax of `.gitignore`",
       limits: "the release must be a folder",
     }),
+  include: z
+    .array(text("a pattern in the syntax of .gitignore", "/dist"))
+    .register(fieldDescriptions, { what: "a list of patterns", example: "[/vendor, /public/build]" })
+    .optional()
+    .register(docs, {
+      description:
+        "A list of files to [deploy although git ignores them](deploy.md#leave-files-out), in the syntax of `.gitignore`",
+      limits: "the release must be a folder; `exclude` takes precedence",
+    }),
   packages: z
     // apt-get would read a trailing hyphen as a request to remove the package.
     .array(patternStringSchema(/^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/, "the name of a Debian package", "php-gd"))

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/poll";
 import { quoteForShell } from "../../../core/base/shell";
@@ -62,6 +63,20 @@ test("deploy refuses the Pulumi project's folder before it uploads anything", as
   assert.match(stderr, /files of a Pulumi project: Pulumi\.acme\.yaml, Pulumi\.yaml, clouds\.yaml/);
   assert.equal(code, 2);
   assert.equal(await app.output("find /srv/app -name '*.yaml'"), "");
+});
+
+test("deploy refuses a git-ignored file before it uploads anything, unless the release is already running", async () => {
+  writeRelease(site.path("copy"), { "index.php": "", "build.sh": "", "dump.sql": "old", ".gitignore": "*.sql" });
+  assert.equal((await site.cli("deploy", "copy")).code, 0);
+  await site.run(["git", "init", "-q", "copy"]);
+  const unchanged = await site.cli("deploy", "copy");
+  assert.match(unchanged.stderr, /^warning: copy contains files that git ignores/m);
+  assert.equal(unchanged.code, 0);
+  writeFileSync(site.path("copy/dump.sql"), "new");
+  const { code, stderr } = await site.cli("deploy", "copy");
+  assert.match(stderr, /Nothing was deployed: copy contains .*\n +exclude: \["\/dump\.sql"\]/);
+  assert.equal(code, 2);
+  assert.equal(await app.output("find /srv/app -name dump.sql -exec cat {} +"), "oldold");
 });
 
 test("a folder that becomes a symlink while it is copied for a build does not reveal root's files", async () => {

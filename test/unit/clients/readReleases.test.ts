@@ -45,7 +45,8 @@ const pathOf = async (release: string): Promise<string> => (await read(release))
 test("a release's name depends on its content, not on its location, timestamps or archive format", async () => {
   const files = { "index.php": "<?php", "lib/a.php": "a", "bin/run": "#!/bin/sh" };
   writeFiles("a/shop", files);
-  writeFiles("b/shop", { ...files, ".git/HEAD": "ref" });
+  writeFiles("b/shop", { ...files });
+  execFileSync("git", ["init", "-q", join(folder, "b/shop")]);
   for (const each of ["a", "b"]) chmodSync(join(folder, each, "shop/bin/run"), 0o755);
   chmodSync(join(folder, "b/shop/index.php"), 0o600);
   utimesSync(join(folder, "b/shop/index.php"), 1, 1);
@@ -214,20 +215,28 @@ test("`dependencies` must name a file of the release, and a local virtual enviro
   );
 });
 
-test("`exclude` follows .gitignore's syntax, and ends the warning about a git-ignored .env", async () => {
+test("`exclude` follows .gitignore's syntax", async () => {
   const paths = [".env", ".env.test", "package.json", "node_modules/a", "tests/a", "lib/tests/a", "log/a.log", "b.log"];
-  writeFiles("blog", { ...Object.fromEntries(paths.map((path) => [path, ""])), ".gitignore": ".env" });
-  execFileSync("git", ["init", "-q", join(folder, "blog")]);
-  assert.match((await read("blog")).warnings.map(({ hint }) => hint).join("\n"), /^add `exclude: \[\.env\]`.*$/);
+  writeFiles("blog", Object.fromEntries(paths.map((path) => [path, ""])));
   const exclude = [".*", "./tests/", "*.log", "!b.log"];
-  const { releases, warnings } = await read("blog", NOTHING_DEPLOYED, { exclude, dependencies: "package.json" });
-  assert.deepEqual(warnings, []);
+  const { releases } = await read("blog", NOTHING_DEPLOYED, { exclude, dependencies: "package.json" });
   const listed = releases["app"]!.files.replaceAll(/^\w{12} /gm, "")
     .trim()
     .split("\n");
   assert.deepEqual(listed.sort(), ["(build settings)", "b.log", "lib/tests/a", "log/", "package.json"]);
   zip("blog.zip", [["a", FILE, ""]]);
   assert.match((await read("blog.zip", NOTHING_DEPLOYED, { exclude })).problems[0]!.cause, /only to a folder/);
+});
+
+test("a git-ignored file blocks only a new release, and including it keeps the release's name", async () => {
+  writeFiles("copy", { "index.php": "", "dump.sql": "", ".gitignore": "*.sql" });
+  const deployed = (await read("copy")).releases;
+  execFileSync("git", ["init", "-q", join(folder, "copy")]);
+  assert.match((await read("copy")).problems[0]!.hint, /\n +exclude: \["\/dump\.sql"\]$/);
+  const unchanged = await read("copy", { ...NOTHING_DEPLOYED, releases: deployed });
+  assert.deepEqual([unchanged.problems.length, unchanged.warnings.length], [0, 1]);
+  const included = await read("copy", NOTHING_DEPLOYED, { include: ["*.sql"] });
+  assert.deepEqual([included.problems, included.releases["app"]!.path], [[], deployed["app"]!.path]);
 });
 
 test("an unchanged archive is uploaded again if `build` or its file name gives the release a new name", async () => {

@@ -29,7 +29,7 @@ export function renderDeployJumpFiles({ appServers }: Pick<Plan, "appServers">):
 
 /** Restricts the group's deploy keys to deploy-request.sh on an application server. */
 export function renderDeployKeyFiles(node: PlannedAppServer): ConfigFile[] {
-  const { deployKeys, group, runtime, dependencies, exclude, jar } = node;
+  const { deployKeys, group, runtime, dependencies, exclude, include, jar } = node;
   if (deployKeys === undefined) return [];
   const lines = Object.entries(deployKeys).map(
     ([name, line]) => `restrict,pty,command="exec sudo -n ${REQUEST_SCRIPT} ${name} $PPID" ${stripKeyComment(line)}\n`,
@@ -39,6 +39,7 @@ export function renderDeployKeyFiles(node: PlannedAppServer): ConfigFile[] {
     runtime,
     dependencies,
     exclude,
+    include,
     jar,
     addresses: sortUnique([node.internal, ...node.neighbours]),
     hasMigration: node.migrate !== undefined,
