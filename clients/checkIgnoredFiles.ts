@@ -26,7 +26,9 @@ export async function checkIgnoredFiles(
   const isNeeded = (pattern: string): boolean =>
     BUILD_FOLDER.test(pattern) || (dependencies === undefined && LIBRARY_FOLDER.test(pattern));
   const formatLine = (key: string, present: string[], added: string[]): string =>
-    added.length === 0 ? "" : `\n      ${key}: [${[...present, ...added].map((each) => JSON.stringify(each)).join(", ")}]`;
+    added.length === 0
+      ? ""
+      : `\n      ${key}: [${[...present, ...added].map((each) => JSON.stringify(each)).join(", ")}]`;
   const unneeded = patterns.filter((each) => !isNeeded(each));
   const lines = formatLine("exclude", exclude, unneeded) + formatLine("include", include, patterns.filter(isNeeded));
   return {
@@ -43,7 +45,9 @@ function summarizePaths(paths: readonly string[], others: readonly string[]): st
   const taken = new Set([...kept].map(generalizePath));
   return [...Map.groupBy(tops, generalizePath)]
     .flatMap(([pattern, group]) =>
-      group.length > MAX_LITERAL_PATHS && !taken.has(pattern) ? [pattern] : group.map((path) => `/${escapeGitPattern(path)}`),
+      group.length > MAX_LITERAL_PATHS && !taken.has(pattern)
+        ? [pattern]
+        : group.map((path) => `/${escapeGitPattern(path)}`),
     )
     .sort();
 }

@@ -156,8 +156,7 @@ export async function readReleases(
         ...checkProjectFiles(path, paths, isFolder ? file : undefined),
         ...(ignored ? [{ path, ...ignored }] : []),
       );
-      const paths = !isDeployed && group.some(mustShareUploads) ? found.entries.map((entry) => entry.path) : [];
-      const uploads = describeUnsharedUploads(paths, settings);
+      const uploads = describeUnsharedUploads(!isDeployed && group.some(mustShareUploads) ? paths : [], settings);
       if (uploads) result.problems.push({ path, ...uploads });
     }
   }
@@ -268,7 +267,8 @@ async function readZipRelease(file: string): Promise<ReleaseContents> {
   try {
     for await (const { path, type, mode, header, body } of readZipEntries(file)) {
       if (type === "folder") continue;
-      const fingerprint = type === "link" ? `-> ${await text(body)}` : formatFileFingerprint(await hashStream(body), mode);
+      const fingerprint =
+        type === "link" ? `-> ${await text(body)}` : formatFileFingerprint(await hashStream(body), mode);
       parts.push({ path: path.replace(/^\.\//, ""), fingerprint, bytes: header.uncompressedSize });
     }
   } catch (error) {

@@ -7,7 +7,8 @@ import { gzipSync } from "node:zlib";
 export function writeDamagedArchives(folder: string): string[] {
   mkdirSync(folder);
   writeFileSync(join(folder, "index.php"), "<?php $price = 100;");
-  const run = (file: string, ...args: string[]): Buffer => execFileSync(file, args, { cwd: folder, maxBuffer: 2 ** 24 });
+  const run = (file: string, ...args: string[]): Buffer =>
+    execFileSync(file, args, { cwd: folder, maxBuffer: 2 ** 24 });
   const changePrice = (archive: Buffer): Buffer =>
     Buffer.from(archive.toString("latin1").replace("= 100;", "= 900;"), "latin1");
   const script = 'import sys, zipfile\nwith zipfile.ZipFile(sys.stdout.buffer, "w") as z: z.write("index.php")';

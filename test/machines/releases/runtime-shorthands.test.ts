@@ -92,7 +92,10 @@ test("a site's files get their usual types, in UTF-8 unless a page has another e
   for (const [path, type] of Object.entries(types)) assert.equal(await readType(path), type);
   assert.doesNotMatch(await app.machine.output("journalctl -u app -o cat"), /\[warn\]/);
   await app.machine.output("printf 'Gr\\374\\337e' >/srv/app/current/old.html; systemctl restart app");
-  assert.equal(await until("the site", () => readType("old.html").catch(() => ""), Boolean, { seconds: 60 }), "text/html");
+  assert.equal(
+    await until("the site", () => readType("old.html").catch(() => ""), Boolean, { seconds: 60 }),
+    "text/html",
+  );
 });
 
 test("a site without index.html is rolled back", async () => {
@@ -146,7 +149,8 @@ test("a dependency's install script gets only the package manager's secrets, and
   for (const version of ["1", "2"])
     assertDone(await app.deploy({ runtime: "node", secrets, environment: { MODE: "plain" } }, { ...files, version }));
   const found = await app.machine.output("tr '\\0' '\\n' </srv/app/current/library/found");
-  for (const line of ["MIRROR_LOGIN=needed-1", "NPM_CONFIG_OTP=needed-2", "MODE=plain"]) assert.ok(found.includes(line), line);
+  for (const line of ["MIRROR_LOGIN=needed-1", "NPM_CONFIG_OTP=needed-2", "MODE=plain"])
+    assert.ok(found.includes(line), line);
   assert.doesNotMatch(found, /hidden-|a password of the tests/);
   assert.equal(await app.machine.output("cat /srv/app/current/note"), "hidden-key a password of the tests");
 });

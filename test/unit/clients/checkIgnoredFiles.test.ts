@@ -37,7 +37,9 @@ async function suggest(release: string, group: AppOptions = {}): Promise<AppOpti
 test("the lines cover the rules above and inside the release, and keep the group's own patterns", async () => {
   const root = createRepository({ ".gitignore": "*.sql\nvendor", "shop/public/.gitignore": "/build" }, [
     "other.sql",
-    ...["index.php", "schema.sql", "größe [1].sql", "vendor/a/b.php", "public/build/a.js"].map((each) => `shop/${each}`),
+    ...["index.php", "schema.sql", "größe [1].sql", "vendor/a/b.php", "public/build/a.js"].map(
+      (each) => `shop/${each}`,
+    ),
   ]);
   execFileSync("git", ["-C", root, "add", "--force", "shop/schema.sql"]);
   symlinkSync(join(root, "shop"), join(folder.path, "link"));
@@ -49,7 +51,12 @@ test("the lines cover the rules above and inside the release, and keep the group
 });
 
 test("many similar files get one pattern, unless it would also match a tracked file", async () => {
-  const paths = ["a", "b", "c"].flatMap((each) => [`${each}/m.py`, `${each}/__pycache__/m.pyc`, `log/${each}.log`, `${each}.sql`]);
+  const paths = ["a", "b", "c"].flatMap((each) => [
+    `${each}/m.py`,
+    `${each}/__pycache__/m.pyc`,
+    `log/${each}.log`,
+    `${each}.sql`,
+  ]);
   const root = createRepository({ ".gitignore": "*.pyc\n*.log\n?.sql" }, [...paths, "log/.keep", "schema.sql"]);
   assert.deepEqual(await suggest(root), { exclude: ["**/__pycache__/", "/a.sql", "/b.sql", "/c.sql", "/log/*.log"] });
 });

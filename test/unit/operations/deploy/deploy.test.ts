@@ -62,7 +62,10 @@ test("archives are unpacked, and a jar gets the name that the group starts", asy
   const expected = { "a.tgz": "WEB-INF/web.xml", "a.war": "WEB-INF/web.xml", "shop-1.jar": "lib/shop.jar" };
   for (const [archive, file] of Object.entries(expected)) {
     const release = await readLocalRelease(join(cwd, archive), { ...SETTINGS, jar: "lib/shop.jar" }, []);
-    assert.deepEqual(readFileSync(join(release.folder, file)), readFileSync(join(cwd, file.endsWith(".jar") ? archive : file)));
+    assert.deepEqual(
+      readFileSync(join(release.folder, file)),
+      readFileSync(join(cwd, file.endsWith(".jar") ? archive : file)),
+    );
   }
   await assert.rejects(readLocalRelease(cwd, { ...SETTINGS, dependencies: "Gemfile" }, []), /lacks Gemfile/);
   await assert.rejects(readLocalRelease(cwd, { ...SETTINGS, exclude: ["*"] }, []), /is empty/);
@@ -70,7 +73,11 @@ test("archives are unpacked, and a jar gets the name that the group starts", asy
 
 test("an archive with a changed byte or without its checksum is refused", async () => {
   for (const file of writeDamagedArchives(join(folder.path, "damaged")))
-    await assert.rejects(readLocalRelease(file, SETTINGS, []), /it is damaged or invalid\. Create or copy it again/, file);
+    await assert.rejects(
+      readLocalRelease(file, SETTINGS, []),
+      /it is damaged or invalid\. Create or copy it again/,
+      file,
+    );
 });
 
 test("a release is refused if the group's servers would each keep their own uploads", async () => {

@@ -12,7 +12,15 @@ const folder = temporaryFolder();
 after(() => folder.remove());
 
 test("a package manager gets its own variables, proxies, and the variables that its settings refer to", () => {
-  const needed = ["PIP_INDEX_URL", "COMPOSER_AUTH", "BUNDLE_GEMS__EXAMPLE__COM", "https_proxy", "NPM", "WHEELS", "GEMS"];
+  const needed = [
+    "PIP_INDEX_URL",
+    "COMPOSER_AUTH",
+    "BUNDLE_GEMS__EXAMPLE__COM",
+    "https_proxy",
+    "NPM",
+    "WHEELS",
+    "GEMS",
+  ];
   const others = ["API_KEY", "MAIL_PROXY", "PIPELINE_KEY"];
   const render = (names: string[]): string =>
     renderEnvironmentVariables(names.map((name) => [name, 'a"\nPIP_INNER="b"\n\\']));
