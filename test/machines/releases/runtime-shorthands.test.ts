@@ -66,18 +66,6 @@ test("a site publishes neither private files nor what its .htaccess files deny",
   assert.match(await requestWithStatus(encodeURI(`/${denied[1]!}`)), / 404$/);
 });
 
-test("a prebuilt site keeps only its old scripts for a day, and a missing one is never answered with HTML", async () => {
-  const shell = { "index.html": "home", "200.html": "shell" };
-  assertDone(await app.deploy({ runtime: "static" }, { ...shell, "assets/app-1.js": "script", "offer.pdf": "offer" }));
-  assertDone(await app.deploy({ runtime: "static" }, shell));
-  assert.equal(await requestWithStatus("/assets/app-1.js"), "script 200");
-  assert.match(await requestWithStatus("/offer.pdf"), / 404$/);
-  await app.machine.output("sed -i 's/^[0-9]*/1/' /srv/app/current/.ha-cluster-assets; systemctl start app-assets");
-  assert.match(await app.request("/assets/app-1.js", "-w '%{http_code} %{content_type}'"), /\n404 text\/plain/);
-  assert.equal(await requestWithStatus("/users/ann.lee"), "shell 200");
-  assert.equal(await app.request("/packages/vue.js", "-H 'Accept: text/html'"), "shell");
-});
-
 test("a site's files get their usual types, in UTF-8 unless a page has another encoding", async () => {
   const types = {
     "about/index.html": "text/html; charset=utf-8",
@@ -110,6 +98,19 @@ test("a site's deleted page disappears with the release, and its deleted script 
   assertDone(await app.deploy(keys, home));
   assert.match(await requestWithStatus("/offer.html"), / 404$/);
   assert.equal(await requestWithStatus("/app-1.js"), "script 200");
+});
+
+test("a prebuilt site keeps only its old scripts for a day, and a missing one is never answered with HTML", async () => {
+  const shell = { "index.html": "home", "200.html": "shell" };
+  assertDone(await app.deploy({ runtime: "static" }, { ...shell, "assets/app-1.js": "script", "offer.pdf": "offer" }));
+  assert.match(await requestWithStatus("/dist/app-1.js"), / 404$/, "a file of the release with another documentRoot");
+  assertDone(await app.deploy({ runtime: "static" }, shell));
+  assert.equal(await requestWithStatus("/assets/app-1.js"), "script 200");
+  assert.match(await requestWithStatus("/offer.pdf"), / 404$/);
+  await app.machine.output("sed -i 's/^[0-9]*/1/' /srv/app/current/.ha-cluster-assets; systemctl start app-assets");
+  assert.match(await app.request("/assets/app-1.js", "-w '%{http_code} %{content_type}'"), /\n404 text\/plain/);
+  assert.equal(await requestWithStatus("/users/ann.lee"), "shell 200");
+  assert.equal(await app.request("/packages/vue.js", "-H 'Accept: text/html'"), "shell");
 });
 
 test("a built site publishes only its documentRoot, and 200.html answers unknown paths", async () => {
@@ -148,7 +149,7 @@ test("a dependency's install script gets only the package manager's secrets, and
   await app.machine.output("echo hidden-file | install -m 640 -g www-data /dev/stdin /etc/app-database-password");
   for (const version of ["1", "2"])
     assertDone(await app.deploy({ runtime: "node", secrets, environment: { MODE: "plain" } }, { ...files, version }));
-  const found = await app.machine.output("tr '\\0' '\\n' </srv/app/current/library/found");
+  const found = await app.machine.output("tr '\\0' '\\n' </srv/app/current/node_modules/library/found");
   for (const line of ["MIRROR_LOGIN=needed-1", "NPM_CONFIG_OTP=needed-2", "MODE=plain"])
     assert.ok(found.includes(line), line);
   assert.doesNotMatch(found, /hidden-|a password of the tests/);
