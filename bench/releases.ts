@@ -31,7 +31,7 @@ async function compareBuilds(): Promise<void> {
     site.group["buildOnEachServer"] = true;
     await site.boot();
     await site.deploy("A first release, which fills the download caches");
-    for (const app of site.apps) await app.output("rm -r /srv/app/.ha-cluster-build/home/dependencies");
+    for (const app of site.apps) await app.output("rm -r /srv/app/.ha-cluster-build/install-home/dependencies");
     const onEach = await measureCpuSeconds(site, "Installed and built on each server");
     site.group["buildOnEachServer"] = false;
     await site.pushApps();
