@@ -73,6 +73,7 @@ describe("resource graph of load balancers on existing hosts", () => {
       "/etc/ha-cluster/listeners",
       "/etc/ha-cluster/networks",
       "/etc/ha-cluster/vips",
+      "/etc/haproxy/draining.lua",
       "/etc/haproxy/haproxy.cfg",
       "/etc/keepalived/keepalived.conf",
       "/etc/network/interfaces.d/ha-cluster",
