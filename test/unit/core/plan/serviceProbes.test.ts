@@ -47,3 +47,11 @@ test("services that share a port each get one request that is routed to them, ex
     ["api=http://api.acme.example/v1", "tenants=http://any-other-name.acme.example/", "web=http://203.0.113.100/"],
   );
 });
+
+test("the default redirect is not mistaken for the application's response", () => {
+  const certificates = { www: { acme: { domains: ["www.example.com"], email: "ops@example.com" } } };
+  assert.deepEqual(
+    listProbes(dualStack({ certificates })).filter((probe) => probe.startsWith("203.")),
+    ["203.0.113.100:80", "203.0.113.100:443 web=https://www.example.com/"],
+  );
+});

@@ -46,3 +46,14 @@ test("a drill sends the health check's host name, unless that name selects anoth
   assert.equal(findHost({ web }), "shop.example.com");
   assert.equal(findHost({ web, shop: { http: 80, hosts: ["shop.example.com"] } }), undefined);
 });
+
+test("a drill accepts the default redirect, and the refusal of another service's access rule", () => {
+  const healthCheck = { path: "/admin/health", status: 200 };
+  const findPattern = (changes: object) =>
+    new RegExp(listDrillTargets(createPlan(specOf(dualStack({ ...changes }))), tmpdir())[0]!.statusPattern!);
+  const certificates = { www: { acme: { domains: ["www.example.com"], email: "ops@example.com" } } };
+  const web = { http: 80, https: 443, certificate: "www", healthCheck };
+  assert.match("301", findPattern({ certificates, services: { web } }));
+  const admin = { http: 81, paths: ["/admin"], allow: ["192.0.2.0/24"] };
+  assert.match("403", findPattern({ services: { web: { http: 80, healthCheck }, admin } }));
+});
