@@ -6,7 +6,7 @@ use strict;
 
 my $release = $ENV{RELEASE};
 open(my $list, "<", "/etc/app/data-folders") or die "cannot read /etc/app/data-folders: $!\n";
-chomp(my @names = <$list>);
+my @names = split(" ", join("", <$list>));
 # A detected document root holds the site's own scripts.
 @names = grep { !(/^(public|web)$/ && !-e "$release/index.php" && -e "$release/$_/index.php") } @names;
 exit unless @names;
