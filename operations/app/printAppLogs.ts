@@ -27,8 +27,8 @@ export const DEFAULT_LOG_LINES = { once: 100, follow: 10 };
 export const JOURNALCTL =
   "sudo -n env TZ=UTC journalctl --quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT,UNIT";
 
-/** Matches the application's services, except the agent and the template unit that sends releases to peers. */
-const APP_UNIT_PATTERN = /^\/etc\/systemd\/system\/(app(?!-agent\.)(?:-[\w-]+)?)\.service$/;
+/** Matches the application's services, except the agent and those that exchange releases with peers. */
+const APP_UNIT_PATTERN = /^\/etc\/systemd\/system\/(app(?!-agent\.|-catch-up\.)(?:-[\w-]+)?)\.service$/;
 
 /**
  * Prints the application's logs from all given servers. Reports a server that fails, and continues with the others.

@@ -3,6 +3,7 @@ import { totalmem } from "node:os";
 import { dirname } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { HAPROXY_AGENT_DAEMON } from "../../core/tiers/app/agent";
+import { CATCH_UP_DAEMON } from "../../core/tiers/app/catchUp";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { until } from "../../clients/poll";
 import { createPlan, type PlannedAppServer } from "../../core/plan/plan";
@@ -227,7 +228,8 @@ function testRuntime(runtime: string, index: number, isCi: boolean): void {
           )!;
           assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
           t.diagnostic(`${unit}: exposure ${exposure[1]!}`);
-          if ([HAPROXY_AGENT_DAEMON.unit, PROXY_UNIT].includes(unit)) continue; // these run no application code
+          // These run no application code.
+          if ([HAPROXY_AGENT_DAEMON.unit, CATCH_UP_DAEMON.unit, PROXY_UNIT].includes(unit)) continue;
           const [memoryMax, pid] = await Promise.all(
             ["MemoryMax", "MainPID"].map((name) => app.output(`systemctl show -p ${name} --value ${unit}`)),
           );

@@ -1,3 +1,4 @@
+import { renderSystemdSandbox } from "../../base/confinement";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon";
 import { HAPROXY_AGENT_PORT } from "./agent";
@@ -6,7 +7,7 @@ import { PROXY_UNIT } from "./proxy/proxyFiles";
 const UNIT_NAME = "app-catch-up.service";
 const SCRIPT = `${SERVER_SCRIPTS_DIR}/catch-up.sh`;
 
-/** The service that follows a rollout which this server has missed. It switches releases, so it has no sandbox. */
+/** The service that follows a rollout which this server has missed. */
 export const CATCH_UP_UNIT_FILE: ConfigFile = file(
   `/etc/systemd/system/${UNIT_NAME}`,
   `[Unit]
@@ -18,11 +19,12 @@ ConditionPathExists=${SCRIPT}
 StartLimitIntervalSec=0
 
 [Service]
-ExecStartPre=${SCRIPT} start
+ExecStartPre=+${SCRIPT} start
 ExecStart=${SCRIPT} watch ${HAPROXY_AGENT_PORT}
-ExecStopPost=-${SCRIPT} stop
 Restart=always
 RestartSec=1
+CapabilityBoundingSet=
+${renderSystemdSandbox({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
 
 [Install]
 WantedBy=multi-user.target

@@ -85,7 +85,7 @@ test("a server that cannot catch up refuses connections, until no peer with the 
   await powerOn(second);
   await until(
     "the attempt to fail",
-    () => second.output("journalctl -b -u app-catch-up -o cat"),
+    () => second.output("journalctl -b -u app-catch-up.run -o cat"),
     (log) => log.includes("rolled back to"),
     { seconds: 150 },
   );

@@ -1,9 +1,10 @@
 #!/bin/sh
 # Keeps a server that has missed a rollout away from clients, until it has caught up. Run by app-catch-up.service.
 #
-#   catch-up.sh start       at boot, refuses connections and finishes an interrupted move of the application's data
-#   catch-up.sh watch PORT  asks the peers' agents on PORT for their last rollout, and follows it
-#   catch-up.sh stop        accepts connections
+#   catch-up.sh start        at boot, refuses connections and finishes an interrupted move of the application's data
+#   catch-up.sh watch PORT   asks the peers' agents on PORT for their last rollout, and starts `follow` if it is newer
+#   catch-up.sh follow PORT  runs until this server has that release. Like a push, it needs all privileges
+#   catch-up.sh stop         accepts connections
 #
 # Only a rollout that has switched every reachable server is reported, so one that is under way or has failed never
 # spreads. Peers answer while they boot, whether or not their application runs.
@@ -38,15 +39,14 @@ follow_rollout() (
     release_write_rollout "$1" "$2"
 )
 
-watch_rollouts() {
+follow_rollouts() {
     local limit=$BOOT_WAIT_SECONDS retry_at=0 rollout status
     while :; do
-        [ -e "$CATCHING_UP_MARK" ] || limit=
-        rollout=$("$HERE/watch-rollouts.pl" "$1" ${limit:+"$limit"})
+        rollout=$("$HERE/watch-rollouts.pl" "$1" $limit)
         limit=$PEER_WAIT_SECONDS status=0
         # If no peer with the newer release is left, the old one is better than none.
-        case $rollout in '' | *" $(readlink "$CURRENT_LINK") "*) leaving_accept_connections ;; esac
-        [ -n "$rollout" ] || continue
+        [ -n "$rollout" ] || return 0
+        case $rollout in *" $(readlink "$CURRENT_LINK") "*) leaving_accept_connections ;; esac
         if [ -e "$CATCHING_UP_MARK" ] && [ "$(uptime_centiseconds)" -lt $retry_at ]; then
             sleep 1
             continue
@@ -69,6 +69,12 @@ start)
     exec 9>"$STATE/lock"
     ! flock -n 9 || data_move_to_linked_release
     ;;
-watch) watch_rollouts "$2" ;;
+watch)
+    while [ -e "$CATCHING_UP_MARK" ] || "$HERE/watch-rollouts.pl" "$2" >/dev/null; do
+        systemd-run -q --wait --collect --unit app-catch-up.run -p BindsTo=app-catch-up.service \
+            -p ExecStopPost="$0 stop" "$0" follow "$2"
+    done
+    ;;
+follow) follow_rollouts "$2" ;;
 stop) leaving_accept_connections ;;
 esac

@@ -43,7 +43,7 @@ print_app_logs() {
     local follow="$1" lines="$2" since units
     since=$(decode_argument "$3")
     [ "$lines" = all ] || require_number "$lines"
-    units=$(sed -n '/app-agent\./d; s|^/etc/systemd/system/\(app-[a-z0-9-]*\)\.service$|--unit=\1|p' "$STATE/owned/files" | sed '/=app-job-/ s/.*/& &.run/')
+    units=$(sed -n '/app-agent\./d; /app-catch-up\./d; s|^/etc/systemd/system/\(app-[a-z0-9-]*\)\.service$|--unit=\1|p' "$STATE/owned/files" | sed '/=app-job-/ s/.*/& &.run/')
     # shellcheck disable=SC2086 # one word per unit
     set -- env TZ=UTC journalctl --no-pager --quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT,UNIT --unit=app $units
     # Given both limits, journalctl would print the first lines instead of the last. Pass only the stricter limit.
