@@ -79,12 +79,17 @@ test("written files survive a release and a rollback, while caches and shipped f
 test("a release that fails gives the files back, and replaces none with its own", async () => {
   const broken = {
     "at its start": 'def application(_, start): start("500 Error", []); return []',
-    "to load": 'open("storage/seed", "w").write("junk"); raise SystemExit(1)',
+    "to load": 'import os; os.remove("storage/seed"); open("storage/seed", "w").write("junk"); raise SystemExit(1)',
   };
   for (const [version, text] of Object.entries(broken)) {
     assert.equal((await deploy("broken", {}, { "wsgi.py": text })).code, 1, version);
     assert.deepEqual(await readFiles(), expectFiles("v2"), version);
   }
+});
+
+test("a running application finds its files through /srv/app/current while the next release is checked", async () => {
+  const check = 'assert open("/srv/app/current/storage/seed").read() == "written\\n"';
+  assertDone(await deploy("v2", {}, { "wsgi.py": `${check}\n${wsgiAppReturning("checked")}` }));
 });
 
 test("a migration works on the running release's files", async () => {
@@ -98,13 +103,16 @@ test("a migration works on the running release's files", async () => {
   assertDone(await switchTo("--migrate migrated"));
   await app.machine.output("rm /etc/ha-cluster/migrate");
   assertDone(await switchTo("migrated"));
-  await asApp(`test ! -L storage/db; python3 -c 'import sqlite3; sqlite3.connect("storage/db").execute("drop table new")'`);
+  await asApp(
+    `test ! -L storage/db; python3 -c 'import sqlite3; sqlite3.connect("storage/db").execute("drop table new")'`,
+  );
   await asApp("rm storage/db");
 });
 
 test("a move that a power loss interrupted is finished at boot", async () => {
   const previous = await app.machine.output("cat /var/lib/ha-cluster/previous-release");
-  await app.machine.output(`systemctl stop app app-catch-up; readlink -e /srv/app/current >/var/lib/ha-cluster/data-releases
+  await app.machine
+    .output(`systemctl stop app app-catch-up; readlink -e /srv/app/current >/var/lib/ha-cluster/data-releases
     ln -sfn ${previous} /srv/app/current; systemctl start app app-catch-up`);
   assert.deepEqual(await readFiles(), expectFiles("v2"));
 });
@@ -119,7 +127,10 @@ test("the files of releases without a record, as 0.3.0 left them, are carried or
   const { stdout } = assertDone(await deploy("v4"));
   assert.deepEqual(await readFiles(), expectFiles("v4", "only-v3:v3"));
   assert.match(stdout, /warning: the application left files in .* They are now in \/srv\/app\/kept/);
-  assert.equal(await app.machine.output(`cat /srv/app/kept/${stranded}/storage/upload /srv/outside/file`), "stranded\nsecret");
+  assert.equal(
+    await app.machine.output(`cat /srv/app/kept/${stranded}/storage/upload /srv/outside/file`),
+    "stranded\nsecret",
+  );
   assert.notEqual((await app.machine.run(`test -e /srv/app/releases/${stranded}`)).code, 0);
   await asApp("rm -r storage/*");
   assert.match(await listData(), /\/srv\/app\/kept\//);

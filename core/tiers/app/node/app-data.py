@@ -2,7 +2,7 @@
 """Looks after the files that the application writes. It runs as the application's user; see app-data.sh.
 
     app-data.py record RELEASE         prints the release's new SHIPPED_FILE, before the application can write to it
-    app-data.py lend RELEASE RUNNING   links to the running release's data from RELEASE, for its migration
+    app-data.py lend RELEASE RUNNING   links to the running release's data from RELEASE, until it moves
     app-data.py move RELEASE FROM…     moves the data into RELEASE. The first of FROM is the one that served last
     app-data.py keep RELEASE           moves the data that is left in RELEASE to KEPT, so that it can be deleted
     app-data.py reset RELEASE          deletes a peer's data from a copy of its release
@@ -197,13 +197,16 @@ def walk(path: str, location: Path, is_wanted: Callable[[Path], bool]) -> Iterat
 
 
 def record(release: Release) -> None:
+    def is_from_image(location: Path) -> bool:
+        return is_folder(location) or location.lstat().st_ctime <= release.unpacked_at
+
     shipped = release.shipped
     for folder in release.data_folders:
         location = release.image / release.resolve(folder) if release.image else release.locate(folder)
         if release.is_recorded(folder) or not location:
             continue
         if release.image:
-            entries = walk(folder, location, lambda each: is_folder(each) or each.lstat().st_ctime <= release.unpacked_at)
+            entries = walk(folder, location, is_from_image)
         elif location.exists() and is_ours(location):
             continue
         else:
@@ -262,7 +265,8 @@ def make_room(release: Release, path: str, old: Path, new: Path) -> None:
         if not os.path.lexists(other) or is_loan(other, path + suffix):
             continue
         is_data = release.is_written(path + suffix, other) and not release.may_be_shipped(path + suffix, other)
-        if is_folder(other) or (is_data and not is_expendable(path, os.path.dirname(path)) and not are_equal(old, other)):
+        is_spare = is_expendable(path, os.path.dirname(path)) or are_equal(old, other)
+        if is_folder(other) or (is_data and not is_spare):
             release.set_aside(path + suffix, other)
             print(f"warning: two releases had their own {path + suffix!a}. The unused one is now in {KEPT}")
         else:
@@ -287,7 +291,7 @@ def move(release: Release, *sources: Release) -> None:
                     make_room(release, path, old, new)
                     rename(old, new)
                 except OSError as error:
-                    print(f"warning: {path!a} stays in {source.folder.name}, because it cannot be moved: {error.strerror}")
+                    print(f"warning: {path!a} cannot be moved, and stays in {source.folder.name}: {error.strerror}")
 
 
 def keep(release: Release) -> None:

@@ -43,7 +43,8 @@ data_require_shared_volumes() {
 Add \`shared: [$folders]\` to the group (see docs/storage.md), or \`disposable: [$folders]\` if those files may be lost."
 }
 
-# data_lend_to_release RELEASE_DIR: lets a migration work on the running release's files, such as an SQLite database.
+# data_lend_to_release RELEASE_DIR: links to the running release's files until they move. A migration needs them, and so
+# does a running application that reaches them through /srv/app/current.
 data_lend_to_release() {
     has_data_folders "$1" && [ -d "$CURRENT_LINK" ] && [ "$(readlink -e "$CURRENT_LINK")" != "$(readlink -e "$1")" ] || return 0
     run_app_data lend "$1" "$CURRENT_LINK"

@@ -100,6 +100,7 @@ release_switch_to_configured() {
 # already recorded it.
 release_begin_switch() {
     stamp_release_files "$1"
+    data_lend_to_release "$APP_ROOT/$1"
     [ -s "$ROLLBACK_RELEASE_FILE" ] || readlink "$CURRENT_LINK" >"$ROLLBACK_RELEASE_FILE"
     sync "$ROLLBACK_RELEASE_FILE"
     link_release "$1"
