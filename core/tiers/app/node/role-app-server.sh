@@ -241,7 +241,7 @@ app_server_health_problem() {
     if is_shared_mount_missing; then
         echo "the shared storage is not mounted; see systemctl status $SHARED_UNIT.mount"
     elif [ -e "$CATCHING_UP_MARK" ]; then
-        echo "the server has not caught up with its group's release; see journalctl -u app-catch-up"
+        echo "the server has not caught up with its group's release; see journalctl -u app-catch-up.run"
     elif ! app_is_healthy; then
         echo "the application fails its health check: $APP_CHECK_SUMMARY"
     fi
