@@ -117,7 +117,6 @@ export async function importDump(file: string, target: ImportTarget, options: Im
  */
 export async function unblockApplicationsAfterImport({ database, nodes }: ImportTarget): Promise<string> {
   if (!areApplicationsLockedOut(nodes)) return `Applications are not locked out of database ${database}.`;
-  await runBackupCommand(requireNodeWithRole("writer", nodes), "import undo");
   await readmitApplications(nodes);
   return `Applications can connect to database ${database} again.`;
 }

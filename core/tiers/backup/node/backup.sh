@@ -30,7 +30,7 @@
 #   beside ID    restores the backup as a copy under another name
 #   shut         locks applications out
 #   disconnect   closes the applications' sessions on this node
-#   open         ends the lockout
+#   open         puts back the data that an interrupted import has set aside, and ends the lockout
 #   resume       ends the lockout, unless a restore on this node left the database partly loaded
 #   follow       applies the store's lockout state to this server's firewall
 #   replace ID [discard]   during a lockout: backs up the current data (unless `discard` is given), restores and
@@ -328,6 +328,7 @@ case "${1-} $#" in
     require_declared_database
     require_backup_lock
     [ "$1" = open ] || [ ! -e "$PARTIAL_RESTORE_MARKER" ] || fail "Another restore left $TARGET_NOUN $DATABASE partly loaded."
+    [ "$1" != open ] || ! command -v import_undo_interrupted >/dev/null || import_undo_interrupted
     call_backup_hook end_client_lockout
     rm -f "$PARTIAL_RESTORE_MARKER"
     ;;

@@ -9,7 +9,6 @@
 #   replace ID [force]  while applications are locked out: replaces the database with the stored SQL, and ends the
 #                       lockout. Without `force` the database must be empty. Exit code 3: the import failed, and the
 #                       database has its previous data
-#   undo                while applications are locked out: puts back the data that an interrupted `replace` set aside
 #   remove ID           deletes the stored SQL
 #
 # import-ENGINE.sh provides ENGINE_count_schema_objects, ENGINE_import_dry_run, ENGINE_import_over_database and
@@ -39,7 +38,6 @@ import() {
         [ "$1" = upload ] || import_dry_run
         ;;
     replace) import_over_database "${3-}" ;;
-    undo) import_undo_interrupted ;;
     remove) rm -f "$IMPORT_FILE" "$IMPORT_SETUP" ;;
     *) fail "Unknown import command: $1" ;;
     esac
@@ -130,8 +128,6 @@ import_over_database() {
 }
 
 import_undo_interrupted() {
-    require_backup_lock
-    lock_server
     call_backup_hook import_roll_back >/dev/null 2>"$WORK/errors" || fail "Cannot put back the previous data of database $DATABASE: $(summarize_import_error)"
 }
 
