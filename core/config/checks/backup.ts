@@ -11,7 +11,7 @@ const SSH_SETTING_HINTS = {
   user: "the user name on the backup host",
   hostKey: "the public SSH host key of the backup host, `ssh-ed25519 AAAA…`",
   privateKey:
-    "the private SSH key for the backup host: `pulumi config set --secret --path ha-cluster:backup.privateKey <key`",
+    "the private SSH key for the backup host: `pulumi config set --secret --path ha-cluster:backup.privateKey <FILE`",
 };
 
 export function* checkBackup(draft: PartialStackFile): Generator<Problem> {
@@ -52,7 +52,7 @@ export function* checkBackup(draft: PartialStackFile): Generator<Problem> {
     yield {
       path: "backup.password",
       cause: `must be a single line of at least ${MIN_BACKUP_PASSWORD_LENGTH} characters, because anyone with a copy of the backups can guess passwords offline`,
-      hint: "run `openssl rand -base64 24 | tee PASSWORD | pulumi config set --secret --path ha-cluster:backup.password`, and store the file PASSWORD in a safe place",
+      hint: "run `openssl rand -base64 24 | pulumi config set --secret --path ha-cluster:backup.password`, and copy it to your password manager with `pulumi config get`",
     };
   if (everyHours !== undefined && !BACKUP_INTERVAL_HOURS.includes(everyHours))
     yield {
