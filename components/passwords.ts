@@ -14,8 +14,7 @@ import type { PasswordRotationStep } from "../core/state/deployed";
 import type { PlannedAndDeployedServer } from "../core/diff/matched";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file";
 import type { PlannedServer } from "../core/plan/plan";
-import { getDatabaseEngine } from "../core/tiers/database/engines";
-import { isTlsLevelAtLeast } from "../core/tiers/database/tls";
+import { renderDatabaseCertificates } from "../core/tiers/database/render/tls";
 import { renderAcceptedDatabasePasswords } from "../core/tiers/database/render/renderAcceptedDatabasePasswords";
 import { planOneTimeStep } from "../core/diff/oneTimeStep";
 
@@ -148,14 +147,10 @@ function renderPerServerCredentials(
     const text = renderAcceptedPasswords(node.store, secrets, step === "passwords" ? versions : []);
     return { tier: node.store, script: "store-passwords.sh", text };
   }
+  if (node.role !== "database" && node.role !== "witness") return undefined;
+  if (step === "passwords" && !change.password!.serversWithCertificates.includes(node.id)) return undefined;
   const cluster = requireDatabaseCluster(plan);
-  const { keyKind, roles } = getDatabaseEngine(cluster).tls;
-  if (!roles.includes(node.role) || !isTlsLevelAtLeast(cluster, "offered")) return undefined;
-  const text = secrets.databaseCertificates(
-    cluster.address,
-    step === "passwords" ? versions : versions.slice(-1),
-    keyKind,
-  );
+  const text = renderDatabaseCertificates(cluster, secrets, step === "passwords" ? versions : versions.slice(-1));
   return { tier: cluster.engine, script: `${cluster.engine}-certificates.sh`, text: `${text}end\n` };
 }
 

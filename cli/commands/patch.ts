@@ -14,7 +14,8 @@ import {
 } from "../../operations/patch/facts";
 import { createPatchActions, queryServerUpdateStatus } from "../../operations/patch/actions";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../operations/patch/order";
-import { type PatchOutcome, runPatchRollout } from "../../operations/patch/rollout";
+import { patchInRounds } from "../../operations/patch/restartRounds";
+import type { PatchOutcome } from "../../operations/patch/rollout";
 import { groupBy } from "../../core/plan/lint/report";
 import { formatPatchPlan, formatPatchPlanJson } from "../../operations/patch/formatPlan";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file";
@@ -148,13 +149,7 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
       void fleet.close().finally(() => process.exit(getSignalExitCode()));
     },
   });
-  const outcome = await runPatchRollout(
-    planned,
-    options.reboot,
-    await actions.queryClusterHealth(),
-    actions,
-    interruptSignal,
-  );
+  const outcome = await patchInRounds(planned, options.reboot, actions, interruptSignal);
   return printPatchOutcome(outcome, verifyCommand);
 }
 

@@ -33,17 +33,23 @@ export interface PasswordRotation {
   /** The shell comment appended to each rotation command. The texts change only when the commands must run again. */
   labels: Record<PasswordRotationStep, string>;
   isDue: boolean;
+  /** IDs of the servers that have the database's certificates. The upgrade from 0.3.0 gives others only the new ones. */
+  serversWithCertificates: string[];
 }
 
 export function planPasswordRotation(
   { databasePassword: versions }: ActiveSecretVersions,
-  { labels }: Pick<Deployed, "labels">,
+  { labels, configs }: Pick<Deployed, "labels" | "configs">,
 ): PasswordRotation | undefined {
   const isDue = versions.length > 1;
   const both = planOneTimeStep(isDue ? `versions ${versions.join(" and ")}` : "", labels["database-passwords"]);
   const one = planOneTimeStep(isDue ? `version ${versions.at(-1)!} alone` : "", labels["database-password"]);
   // With only one version in use, no rotation is half done: either both commands have run, or neither has.
-  return (
-    both && one && { versions, labels: { "database-passwords": both.label, "database-password": one.label }, isDue }
-  );
+  if (!both || !one) return undefined;
+  return {
+    versions,
+    labels: { "database-passwords": both.label, "database-password": one.label },
+    isDue,
+    serversWithCertificates: Object.keys(configs).filter((id) => configs[id]!.findSetting("CERTIFICATES")),
+  };
 }

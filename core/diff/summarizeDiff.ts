@@ -22,6 +22,7 @@ import { getStoreDefinition, describeMajorityLoss } from "../tiers/store/stores"
 import { SHARED_FOLDERS_FILE } from "../tiers/app/render/sharedFolders";
 import { changedFiles } from "../render/bundle";
 import { ServerConfig } from "../state/ServerFiles";
+import { PEER_TLS_FILE } from "../tiers/database/tls";
 
 const APP_RESTART_FILES = [
   "/etc/systemd/system/app.service",
@@ -286,10 +287,9 @@ function describeServerPasswordChange(
 function restartsOnPasswordRotation(node: PlannedServer, files = ""): boolean {
   if (node.role === "database" || node.role === "witness") {
     const config = new ServerConfig(files);
-    const onlyReloads = Object.entries(DATABASE_ENGINES).some(
+    return !Object.entries(DATABASE_ENGINES).some(
       ([name, { tls }]) => !tls.restartsOnRotation && config.has(`/etc/ha-cluster/${name}`),
     );
-    return config.databaseTlsLevel !== "none" && !onlyReloads;
   }
   if (node.role === "store") return getStoreDefinition(node.store).restartsOnPasswordChange === true;
   return (
@@ -408,6 +408,7 @@ function describeFileChanges(planned: PlannedServer, files: string[]): string {
 }
 
 function describeEffectWithoutRestart(files: string[]): string {
+  if (files.includes(PEER_TLS_FILE.path)) return "nothing stops; `verify` fails until you run `ha-cluster patch`";
   return files.includes(DATABASE_SHARE_FILE) ? "nothing stops, unless its number of workers changes" : "nothing stops";
 }
 
@@ -415,6 +416,7 @@ function describeRestart(node: PlannedServer, files: string[]): string | undefin
   if (node.role === "store" && renderStoreConfigFiles(node).some(({ path }) => files.includes(path)))
     return `${getStoreDefinition(node.store).title} restarts once its other servers are healthy; its clients must reconnect`;
   if (node.role === "app-server" && needsSampleAppRestart(node, files)) return RESTART_RULES[node.role]!.message;
+  if (node.role === "database" && files.includes(PEER_TLS_FILE.path)) return undefined;
   const restart = RESTART_RULES[node.role];
   if (restart && files.some((path) => restart.path(path))) return restart.message;
   return Object.values(DATABASE_ENGINES).some(({ serverSettingsPath }) => files.includes(serverSettingsPath))

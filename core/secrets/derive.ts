@@ -130,11 +130,13 @@ export class DerivedSecrets {
    *
    * @param versions the versions that peers may still use, newest last. The earlier CAs cross-sign the newest one, so
    *   a peer that trusts any of them accepts the certificate.
+   * @param members further addresses that the certificate is valid for
    */
   databaseCertificates(
     address: string,
     versions: readonly SecretVersion[] = [this.versions.databasePassword],
     kind: KeyKind = "ed25519",
+    members: readonly string[] = [],
   ): string {
     const [key, authority] = [
       this.deriveTlsKey("node", versions.at(-1)!, kind),
@@ -144,7 +146,7 @@ export class DerivedSecrets {
       ...versions.map((version) => this.databaseCaCertificate(version, kind)),
       key.export({ format: "pem", type: "pkcs8" }),
       // Older versions of node-postgres check the name "localhost" when they connect to an IP address.
-      createServerCertificate(key, authority, address, kind === "ecdsa" ? ["localhost"] : []),
+      createServerCertificate(key, authority, [address, ...members], kind === "ecdsa" ? ["localhost"] : []),
       ...versions
         .slice(0, -1)
         .map((version) => createCaCertificate(authority, this.deriveTlsKey("authority", version, kind))),

@@ -24,18 +24,18 @@ export function createCaCertificate(key: KeyObject, issuer = key): string {
   ]);
 }
 
-/** Creates a PEM certificate for an IP address. It also allows client authentication, for connections between peers. */
+/** Creates a PEM certificate for IP addresses. It also allows client authentication, for connections between peers. */
 export function createServerCertificate(
   key: KeyObject,
   issuer: KeyObject,
-  address: string,
+  addresses: string | readonly string[],
   hostNames: readonly string[] = [],
 ): string {
   return signCertificate(key, issuer, [
     createExtension(
       x509.id_ce_subjectAltName,
       new x509.SubjectAlternativeName([
-        new x509.GeneralName({ iPAddress: address }),
+        ...[addresses].flat().map((iPAddress) => new x509.GeneralName({ iPAddress })),
         ...hostNames.map((dNSName) => new x509.GeneralName({ dNSName })),
       ]),
     ),

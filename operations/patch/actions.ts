@@ -8,7 +8,8 @@ import { summarizeStorageCluster } from "../verify/storageCluster";
 import { evaluateObservations } from "../verify/verify";
 import { type ServerUpdateStatus, parseServerUpdateStatus } from "./facts";
 import type { PatchTarget } from "./order";
-import { type PatchActions, type ClusterHealthDuringPatch, EXIT_NOT_STARTED } from "./rollout";
+import type { RestartActions } from "./restartRounds";
+import { type ClusterHealthDuringPatch, EXIT_NOT_STARTED } from "./rollout";
 import { isMaster } from "../verify/checks/vrrp";
 
 /**
@@ -30,11 +31,12 @@ export function createPatchActions(
   fleet: SshClient,
   deployed: DeployedCluster,
   log: (text: string) => void,
-): PatchActions {
+): RestartActions {
   const script = ({ role }: PatchTarget, args: string): string => `${SERVER_SCRIPTS_DIR}/patch.sh ${role} ${args}`;
   return {
     log,
     queryClusterHealth: () => checkClusterHealthForPatching(fleet, deployed),
+    queryUpdateStatus: (server) => queryServerUpdateStatus(fleet, server, "cached"),
     run: async (server, rebootPolicy) => {
       // Overwrite the exit code of any earlier run, which would be mistaken for this run's result if the connection
       // dropped before patch.sh started. patch.sh removes the file when it starts.
@@ -62,10 +64,15 @@ export function createPatchActions(
 export async function queryServerUpdateStatus(
   fleet: SshClient,
   { name, role }: PatchTarget,
+  lists: "" | "cached" = "",
 ): Promise<ServerUpdateStatus | string> {
-  const { code, stdout, stderr } = await fleet.run(name, `${SERVER_SCRIPTS_DIR}/patch.sh ${role} look`, {
-    seconds: INSPECT_TIMEOUT_SECONDS,
-  });
+  const { code, stdout, stderr } = await fleet.run(
+    name,
+    `${SERVER_SCRIPTS_DIR}/patch.sh ${role} look ${lists}`.trim(),
+    {
+      seconds: INSPECT_TIMEOUT_SECONDS,
+    },
+  );
   if (code !== 0) return stderr.trim() || `patch.sh exited with code ${code}`;
   try {
     return parseServerUpdateStatus(stdout);

@@ -9,6 +9,8 @@ export interface ServerUpdateStatus {
   partlyInstalled: string[];
   /** The cluster daemons on this server that still use replaced binaries, libraries or settings, and will be restarted. */
   daemonsNeedingRestart: string[];
+  /** What a database or witness must restart for, if it can do so now. Another restart may follow. */
+  requiredRestarts?: string[];
   /** The reasons why the server needs a reboot. Empty if it needs none. */
   rebootReasons: string[];
   /** The apt sources that failed, as "URI SUITE". Their updates are missing. */
@@ -59,6 +61,7 @@ export function parseServerUpdateStatus(text: string): ServerUpdateStatus {
     daemonsNeedingRestart: [
       ...new Set(fieldsOf("stale").flatMap(([owner, program]) => (owner === "own" ? [program!] : []))),
     ],
+    ...(valuesOf("restart").length > 0 && { requiredRestarts: valuesOf("restart") }),
     rebootReasons: valuesOf("reboot"),
     unavailableSources: valuesOf("unavailable"),
   };
@@ -66,9 +69,15 @@ export function parseServerUpdateStatus(text: string): ServerUpdateStatus {
 
 /** Whether the server needs an update, a daemon restart or a reboot. Other servers are skipped. */
 export function needsPatching(
-  { updates, partlyInstalled, daemonsNeedingRestart: stale, rebootReasons: reboot }: ServerUpdateStatus,
+  {
+    updates,
+    partlyInstalled,
+    daemonsNeedingRestart: stale,
+    requiredRestarts,
+    rebootReasons: reboot,
+  }: ServerUpdateStatus,
   rebootPolicy: RebootPolicy,
 ): boolean {
-  if (updates.length > 0 || partlyInstalled.length > 0 || stale.length > 0) return true;
+  if (updates.length > 0 || partlyInstalled.length > 0 || stale.length > 0 || requiredRestarts) return true;
   return rebootPolicy === "always" || (rebootPolicy === "needed" && reboot.length > 0);
 }

@@ -73,6 +73,7 @@ function formatServerPlan(
       ? []
       : [indent(`partly installed by an earlier update: ${partlyInstalled.join(", ")}`)]),
     ...(stale.length === 0 ? [] : [indent(`will restart to load updated files or settings: ${stale.join(", ")}`)]),
+    ...(facts.requiredRestarts ?? []).map((purpose) => indent(`will restart to ${purpose}`)),
     ...held.map(({ name: what, installed, candidate, why }) =>
       indent(`held back: ${what} ${installed}, although ${candidate} is available (${why})`),
     ),

@@ -38,6 +38,7 @@ export const VERIFY_CHECKS = [
   "disk",
   "units",
   "updates",
+  "restart",
   "stack",
 ] as const;
 

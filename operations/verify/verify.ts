@@ -36,6 +36,7 @@ import { checkDrainedServers } from "./checks/drained";
 import {
   checkBackends,
   checkDatabases,
+  checkRequiredRestarts,
   checkStoreAndWitnessHealth,
   checkBalancersAgreeOnWriter,
 } from "./checks/services";
@@ -244,6 +245,7 @@ export function evaluateObservations(
     ...configured.flatMap(({ machine, facts }) => [
       ...checkDaemons(machine, facts),
       ...checkStoreAndWitnessHealth(machine, facts),
+      ...checkRequiredRestarts(machine, facts),
       ...checkNfsMount(machine, facts),
       ...checkFirewall(machine, facts),
       ...checkNetwork(machine, facts),

@@ -65,8 +65,8 @@ const VALIDATORS: {
   },
   {
     role: "database",
-    path: "/etc/patroni/config.yml",
-    command: `python3 -Bc 'import patroni.config as c; c.Config("/etc/patroni/config.yml")'`,
+    path: "/etc/ha-cluster/patroni.yml",
+    command: `python3 -Bc 'import patroni.config as c; c.Config("/etc/ha-cluster/patroni.yml")'`,
     corrupt: (text) => text.replace("watchdog:", "watchdog: ["),
   },
   {

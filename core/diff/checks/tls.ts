@@ -8,12 +8,10 @@ import {
   getDatabaseTlsLevel,
   type DatabaseTlsLevel,
 } from "../../tiers/database/tls";
-import { getDatabaseEngine } from "../../tiers/database/engines";
 import type { Change } from "../change";
 import type { Deployed } from "../../state/deployed";
 import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
 import type { PlannedAndDeployedServer } from "../matched";
-import { WITNESS_SETTINGS_FILE } from "../../tiers/database/cluster";
 import { APP_ENV_FILE, ServerConfig } from "../../state/ServerFiles";
 
 /**
@@ -35,7 +33,7 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
     return [
       {
         path: "database.tls",
-        cause: `is ${wanted}, but servers may still use ${furthest}, so they could not communicate during the rollout`,
+        cause: `is ${wanted}, but servers may still use ${furthest}, so applications could lose the database during the rollout`,
         hint: `change it by one step per run (${DATABASE_TLS_LEVELS.join(", ")}): first run \`pulumi up\` with \`tls: ${DATABASE_TLS_LEVELS[DATABASE_TLS_LEVELS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${overrideHint}`,
       },
     ];
@@ -78,9 +76,9 @@ export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, d
 }
 
 const TLS_MODE_SUMMARIES: Record<DatabaseTlsLevel, string> = {
-  none: "all traffic is unencrypted, and clients that require TLS are REFUSED",
-  offered: "the databases offer TLS but do not require it; applications do not get DATABASE_CA_FILE",
-  used: "traffic between the databases requires TLS; applications get DATABASE_CA_FILE, but may still connect without TLS",
+  none: "clients that require TLS may be REFUSED",
+  offered: "the databases offer TLS to clients but do not require it; applications do not get DATABASE_CA_FILE",
+  used: "applications get DATABASE_CA_FILE, but may still connect without TLS",
   required:
     "every client that connects without TLS is REFUSED; check that your applications use TLS, because this is not verified",
 };
@@ -93,20 +91,21 @@ export function describeTlsChange(plan: Plan, deployed: Deployed): string[] {
   ];
 }
 
+function listConfigsWith(deployed: Deployed, path: string): ServerConfig[] {
+  return deployed.servers
+    .flatMap((server) => listPossiblyDeployedConfigs(server, deployed))
+    .filter((each) => each.has(path));
+}
+
 /** The TLS modes that servers may currently use, except for the planned one. */
-function findOtherTlsModes({ database }: Plan, deployed: Deployed): DatabaseTlsLevel[] {
-  const cluster = database!;
-  const configsWith = (path: string): ServerConfig[] =>
-    deployed.servers
-      .flatMap((server) => listPossiblyDeployedConfigs(server, deployed))
-      .filter((each) => each.has(path));
-  const witnessFiles = getDatabaseEngine(cluster).tls.roles.includes("witness") ? [WITNESS_SETTINGS_FILE] : [];
-  const members = [`/etc/ha-cluster/${cluster.engine}`, ...witnessFiles].flatMap(configsWith);
+function findOtherTlsModes(plan: Plan, deployed: Deployed): DatabaseTlsLevel[] {
+  const cluster = plan.database!;
+  const members = listConfigsWith(deployed, `/etc/ha-cluster/${cluster.engine}`);
   const nodeModes = members.map(({ databaseTlsLevel }) => databaseTlsLevel);
   // An application server's files show only whether it has a CA file, which means `database.tls` is `used` or
   // `required`.
   const expectsCaFile = isTlsLevelAtLeast(cluster, "used");
-  const hasOutdatedApp = configsWith(APP_ENV_FILE).some(
+  const hasOutdatedApp = listConfigsWith(deployed, APP_ENV_FILE).some(
     (config) => "DATABASE_CA_FILE" in config.readSettings(APP_ENV_FILE) !== expectsCaFile,
   );
   const appModes: DatabaseTlsLevel[] = hasOutdatedApp ? [expectsCaFile ? "offered" : "used"] : [];

@@ -5,4 +5,6 @@ set -eu
 print_role_sections() {
     echo @store
     /opt/ha-cluster/patch.sh witness serves 2>&1 </dev/null || :
+    echo @required-restarts
+    /opt/ha-cluster/patch.sh witness restarts 2>/dev/null </dev/null || :
 }

@@ -6,6 +6,7 @@
 #   patch.sh ROLE run REBOOT    Leaves service, updates, then returns to service directly or by rebooting. REBOOT is
 #                               needed, always or never. The script continues if the SSH connection drops.
 #   patch.sh ROLE serves        Checks the server's health, and prints the problem if there is one.
+#   patch.sh ROLE restarts      Prints what the server must restart for; see required_restart in roles.sh.
 #
 #   ROLE  load-balancer, database, witness, store, storage or app-server; see roles.sh
 set -eu
@@ -23,7 +24,7 @@ EXIT_CODE_FILE=$RUN/patch-ended # exit code of the last patch run since boot
 REBOOT_TOKEN='reboots now'
 
 usage() {
-    echo "usage: patch.sh ROLE look|serves|run needed|always|never" >&2
+    echo "usage: patch.sh ROLE look|serves|restarts|run needed|always|never" >&2
     exit 2
 }
 
@@ -93,6 +94,7 @@ patch_server() {
         print_step_error
     else
         log "$ROLE: updated ($(seconds_since "$start_time") s)"
+        call_role_hook prepare_restart
     fi
     reboot_reasons=$(updates_reboot_reasons | paste -s -d ';')
     if [ -z "$PATCH_FAILED" ] && { [ "$1" = always ] || { [ "$1" = needed ] && [ -n "$reboot_reasons" ]; }; }; then
@@ -132,6 +134,10 @@ look)
     ;;
 serves)
     require_healthy
+    exit 0
+    ;;
+restarts)
+    call_role_hook required_restart
     exit 0
     ;;
 run) ;;

@@ -25,6 +25,9 @@ set -eu
 #   forbidden_sysctls       Prints the kernel settings that were set outside ha-cluster and that a push reverts.
 #   describe_ongoing_sync   Prints any work that continues after an interrupted push. Output prevents the rollback.
 #   pending_restart         Prints the settings that wait for a restart, which `ha-cluster patch` then carries out.
+#   required_restart [ready]  Prints what the server must restart for, one per line. `verify` fails until `patch` has
+#                           done so. With "ready", it omits what must wait for other servers.
+#   prepare_restart         Runs in `ha-cluster patch`, while the daemons are stopped.
 #   step_down               Hands over the writer role if this server holds it, and stays in service.
 #   stops_all_daemons       Prints any text if leave_service stops all of the role's daemons.
 #   prepare_last_stop       Runs before the daemons of a dedicated host are stopped for good.

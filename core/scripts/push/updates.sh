@@ -102,6 +102,7 @@ updates_print_pending() {
     list_held_packages "$UPDATES_TEMP_DIR/simulated"
     list_stale_processes | sed 's/^/stale /'
     [ -z "$(call_role_hook pending_restart)" ] || echo "stale own $ROLE settings"
+    call_role_hook required_restart ready | sed 's/^/restart /'
     updates_reboot_reasons | sed 's/^/reboot /'
     echo end
 }

@@ -99,8 +99,7 @@ export interface DatabaseEngine {
   tls: {
     /** The type of the certificates' keys. Changing it replaces the CA of every deployed cluster. */
     keyKind: "ed25519" | "ecdsa";
-    /** The roles of the servers that get the certificates. */
-    roles: string[];
+    /** Whether the database restarts to drop the old certificates. A witness always does. */
     restartsOnRotation: boolean;
   };
   /** Where slow queries are in a node's journal. */

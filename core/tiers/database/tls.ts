@@ -1,13 +1,14 @@
 import { docs, patternStringSchema } from "../../base/fields";
+import { file } from "../../base/file";
 import type { DatabaseCluster } from "./cluster";
 import type { EngineSettingDefinition } from "./engine";
 
 /**
- * The values of `database.tls`. Only servers at adjacent levels are compatible, so each `pulumi up` can move a running
- * cluster by one level.
+ * The values of `database.tls`, which concerns clients: the nodes always use mutual TLS among themselves. Each
+ * `pulumi up` can move a running cluster by one level, so that applications stay connected.
  *
- * - `offered`: nodes have certificates, but still accept unencrypted connections
- * - `used`: nodes use only TLS among themselves, and applications receive the CA certificate
+ * - `offered`: clients can verify the nodes' certificate
+ * - `used`: applications receive the CA certificate
  * - `required`: clients must use TLS
  */
 export const DATABASE_TLS_LEVELS = ["none", "offered", "used", "required"] as const;
@@ -24,17 +25,23 @@ export const DATABASE_TLS_SETTING: EngineSettingDefinition = {
     `one of ${DATABASE_TLS_LEVELS.join(", ")}`,
     "offered",
   ).register(docs, {
-    description: "[TLS](database-tls.md) for replication and client connections",
+    description: "[TLS](database-tls.md) for client connections. Traffic between the databases is always encrypted",
     default: "`none`",
     limits: "`none`, `offered`, `used` or `required`",
   }),
   effect: "restart",
   details:
-    "Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Servers restart one at a time, except Galera's between `used` and `required`",
+    "Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Galera's nodes restart one at a time between `none` and `offered`, and applications between `offered` and `used`",
 };
 
 /** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */
 export const DATABASE_CERTIFICATES_FILE = "/etc/ha-cluster/secrets/database-tls";
+
+/**
+ * Releases up to 0.3.0 lack this file. The push that adds it to a deployed database restarts nothing, and leaves that to
+ * `ha-cluster patch`; see node/database-peer-tls.sh.
+ */
+export const PEER_TLS_FILE = file("/etc/ha-cluster/peer-tls", "# The database's members use mutual TLS.\n");
 
 export function getDatabaseTlsLevel({ settings }: Pick<DatabaseCluster, "settings">): DatabaseTlsLevel {
   return (settings.tls as DatabaseTlsLevel | undefined) ?? "none";
@@ -47,7 +54,6 @@ export function isTlsLevelAtLeast(cluster: Pick<DatabaseCluster, "settings">, st
 
 /** Renders the lines of a node's settings file that node/database-tls.sh reads. */
 export function renderTlsSettings(cluster: DatabaseCluster): string {
-  return isTlsLevelAtLeast(cluster, "offered")
-    ? `TLS=${getDatabaseTlsLevel(cluster)}\nCERTIFICATES=${DATABASE_CERTIFICATES_FILE}\n`
-    : "";
+  const level = isTlsLevelAtLeast(cluster, "offered") ? `TLS=${getDatabaseTlsLevel(cluster)}\n` : "";
+  return `${level}CERTIFICATES=${DATABASE_CERTIFICATES_FILE}\n`;
 }

@@ -171,6 +171,8 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
   const loadedAt = getConfigLoadTime(daemon, unit, facts);
   if (loadedAt === undefined)
     return [...findings, createFinding({ expected: "responding", found: "active but not responding" })];
+  // checkRequiredRestarts reports these. A finding here would keep `patch` from restarting the daemon.
+  if (facts.requiredRestarts) return findings;
   for (const { path } of machine.files.filter((file) => daemon.configPaths.test(file.path))) {
     const file = facts.files.get(path);
     if (file?.state !== "present" || file.changed <= loadedAt + TIME_TOLERANCE_SECONDS) continue;

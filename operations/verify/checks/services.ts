@@ -84,6 +84,16 @@ export function checkBalancersAgreeOnWriter(balancers: readonly InspectedServer[
   });
 }
 
+/** Fails while a database or witness waits for `ha-cluster patch` to apply a safe default that needs a restart. */
+export function checkRequiredRestarts({ name: where }: DeployedMachine, { requiredRestarts }: MachineFacts): Finding[] {
+  if (!requiredRestarts) return [];
+  const found = `must restart to ${requiredRestarts.join(", and to ")}`;
+  const hint = "ha-cluster patch, which restarts the databases one at a time";
+  return [
+    { check: "restart", where, what: "database", severity: "drift", expected: "no required restart", found, hint },
+  ];
+}
+
 /** The suffix of the message that reports an unresponsive database on a reachable server. */
 export const NOT_RESPONDING_SUFFIX = "does not answer";
 

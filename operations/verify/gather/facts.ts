@@ -65,6 +65,8 @@ export interface MachineFacts {
   storeProblems: string[];
   /** Problems that will make the store server or witness fail later, as `PROBLEM => HINT`. */
   storeWarnings: string[];
+  /** What a database or witness must restart for. Absent if it needs no restart. */
+  requiredRestarts?: string[];
   /** The state of Pacemaker and DRBD. Storage servers only. */
   storage?: StorageFacts;
   /** `mounted`, `missing` or `unresponsive`. Only for application servers with shared folders. */
@@ -157,6 +159,7 @@ export function parseMachineFacts(
     backup: pairs("backup"),
     storeProblems: lines("store"),
     storeWarnings: lines("store-warnings"),
+    ...(lines("required-restarts").length > 0 && { requiredRestarts: lines("required-restarts") }),
     ...(sections.has("storage") && { storage: parseStorageFacts(pairs("storage"), lines("pacemaker").join("\n")) }),
     ...(sections.has("acme") && { acme: lines("acme").map(parseAcmeStatusLine) }),
     ...(sections.has("job-runs") && {

@@ -38,9 +38,11 @@ SELECT a, b, c FROM child ORDER BY c; SELECT md5(lo_get(4711));`;
 
 /** An etcd that has run for some hours sends a new member a snapshot instead of its log. */
 const AGE_ETCD = `. /etc/ha-cluster/postgresql; python3 -c "
-import concurrent.futures, http.client
+import concurrent.futures, http.client, ssl
+tls = ssl.create_default_context(cafile='/run/etcd-tls/ca.pem')
+tls.load_cert_chain('/run/etcd-tls/node.pem')
 def write(_):
-    etcd = http.client.HTTPConnection('$NODE', 2379)
+    etcd = http.client.HTTPSConnection('$NODE', 2379, context=tls)
     for _ in range(650):
         etcd.request('PUT', '/v2/keys/aged?value=1'); etcd.getresponse().read()
 list(concurrent.futures.ThreadPoolExecutor(16).map(write, range(16)))"`;
@@ -72,7 +74,7 @@ describe("upgrading PostgreSQL to Debian 13", () => {
     for (const at of indexes) server(at).powerOff();
     await Promise.all(indexes.map((at) => server(at).powerOn()));
     for (const at of indexes) {
-      const check = `/opt/ha-cluster/ask.sh http ${world.cluster.address(at)} 2379 /health 2`;
+      const check = `cd /run/etcd-tls && curl -fs -m 2 --cacert ca.pem --cert node.pem https://${world.cluster.address(at)}:2379/health`;
       await until(
         "etcd's quorum",
         () => server(at).run(check),

@@ -5,7 +5,7 @@ import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec";
 import { readNodeFiles, readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { bundleFiles } from "../../../core/render/bundle";
-import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
+import { renderDatabaseCertificates, renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { FOLDER_RUNTIMES } from "../../support/samples";
@@ -85,21 +85,23 @@ async function countPlaintextInTransfer(): Promise<number> {
 }
 
 async function acceptCertificateVersions(...versions: number[]): Promise<void> {
-  const text = derived(1).databaseCertificates(cluster.plan.internal.vip, versions);
+  const text = renderDatabaseCertificates(cluster.plan.database!, derived(1), versions);
   for (const at of ALL_NODES) await on(at, `echo '${text}end' | /opt/ha-cluster/galera-certificates.sh`);
 }
 
-test("without TLS a row can be read on the wire", async () => assert.ok((await countPlaintextInWrite()) >= 3));
+test("by default, replication and state transfers are encrypted, and clients are not offered the certificate", async () => {
+  assert.deepEqual([await countPlaintextInWrite(), await countPlaintextInTransfer()], [1, 0]);
+  assert.match(await queryAsClient("SELECT 1", 1), /TLS\/SSL error/);
+});
 
 test("a node refuses to skip a step of database.tls", async () => {
   cluster.keys = { tls: "used" };
   assert.match((await cluster.push(0)).stderr, /is at `database.tls: none`, which can change by only one step/);
 });
 
-test("tls: offered loses no writes, makes TLS optional for clients, and leaves state transfers unencrypted", async (t) => {
+test("tls: offered loses no writes, and makes TLS optional for clients", async (t) => {
   await assertKeepsWrites(t, undefined, () => applyTlsStep("offered"));
   assert.deepEqual([await queryAsClient("SELECT 1"), await queryAsClient("SELECT 1", 1)], ["1", "1"]);
-  assert.ok((await countPlaintextInTransfer()) > 0);
 });
 
 test("tls: used encrypts everything except the traffic of clients without TLS", async (t) => {
@@ -107,11 +109,10 @@ test("tls: used encrypts everything except the traffic of clients without TLS", 
   assert.deepEqual([await countPlaintextInWrite(), await countPlaintextInWrite(1)], [1, 0]);
 });
 
-test("tls: required restarts no node, rejects clients without TLS, and encrypts state transfers", async (t) => {
+test("tls: required restarts no node, and rejects clients without TLS", async (t) => {
   await assertKeepsWrites(t, 1, async () => assert.doesNotMatch(await applyTlsStep("required"), /restarted/));
   assert.match(await queryAsClient("SELECT 1"), /^ERROR/);
   assert.match(await queryAsClient("SELECT 1", 2), /TLS\/SSL error/);
-  assert.equal(await countPlaintextInTransfer(), 0);
   assert.equal(
     await on(0, "runuser -u nobody -- grep -rls 'PRIVATE KEY' /etc/mysql /etc/ha-cluster /var/lib/ha-cluster || :"),
     "",
@@ -214,13 +215,13 @@ test("a cluster with TLS recovers from a power failure of all nodes", async (t) 
   });
 });
 
-test("disabling TLS step by step leaves no private key on the server", async (t) => {
+test("disabling TLS for clients step by step leaves replication encrypted", async (t) => {
   await applyTlsStep("used");
   await assertKeepsWrites(t, undefined, async () => {
     await applyTlsStep("offered");
     await applyTlsStep("none");
   });
-  assert.equal(await on(1, "grep -rls 'PRIVATE KEY' /etc/mysql /etc/ha-cluster || :"), "");
+  assert.equal(await countPlaintextInWrite(), 1);
 });
 
 test("a new cluster can be bootstrapped with tls: required", async () => {

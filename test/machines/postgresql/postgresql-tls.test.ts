@@ -8,13 +8,14 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
 import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
-import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
+import { renderDatabaseCertificates, renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
 import type { DatabaseTlsLevel } from "../../../core/tiers/database/tls";
 import { countLostWrites } from "../../support/monitors/writes";
 import { allowSampleApp, bootApp } from "../harness/apps";
 import { ALL_NODES } from "../harness/database-faults";
 import { countInTraffic } from "../harness/databaseObservations";
 import { assertDone } from "../harness/databases";
+import { listAccessByAddress } from "../harness/impersonation";
 import { PostgresCluster } from "../harness/postgresql";
 import { PASSWORD } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
@@ -66,7 +67,7 @@ async function countPlaintextInWrite(trusts?: number): Promise<number> {
 }
 
 async function acceptCertificateVersions(...versions: number[]): Promise<void> {
-  const text = derived(1).databaseCertificates(cluster.plan.internal.vip, versions, "ecdsa");
+  const text = renderDatabaseCertificates(cluster.plan.database!, derived(1), versions);
   for (const at of ALL_NODES) await on(at, `echo '${text}end' | /opt/ha-cluster/postgresql-certificates.sh`);
 }
 
@@ -80,7 +81,18 @@ ${pem && "PGSSLCERT=/node.pem PGSSLKEY=/node.pem"} psql -XtAw -h ${cluster.addre
   );
 }
 
-test("without TLS a row can be read on the wire", async () => assert.ok((await countPlaintextInWrite()) >= 2));
+test("by default, only the traffic of clients without TLS can be read on the wire", async () =>
+  assert.deepEqual([await countPlaintextInWrite(), await countPlaintextInWrite(1)], [1, 0]));
+
+test("by default, a load balancer that uses a database server's address gets no privileged access", async () => {
+  const writer = await cluster.waitForWriter();
+  const standby = (writer + 1) % 3;
+  assert.equal(await queryAsPeer(1), "1");
+  cluster.servers[standby]!.powerOff();
+  assert.deepEqual(await listAccessByAddress(cluster, standby, writer), ["health check"]);
+  await cluster.servers[standby]!.powerOn();
+  await cluster.waitForWriter();
+});
 
 test("a node refuses to skip a step of database.tls", async () => {
   cluster.keys = { tls: "used" };
@@ -92,14 +104,8 @@ test("tls: offered loses no writes, and makes TLS optional for clients", async (
   assert.deepEqual([await queryAsClient("SELECT 1"), await queryAsClient("SELECT 1", 1)], ["1", "1"]);
 });
 
-test("tls: used encrypts replication, and requires a certificate from peers", async (t) => {
-  await assertKeepsWrites(t, undefined, () => applyTlsStep("used"));
-  assert.deepEqual([await countPlaintextInWrite(), await countPlaintextInWrite(1)], [1, 0]);
-  assert.equal(await queryAsPeer(1), "1");
-  assert.match(await queryAsPeer(), /requires a valid client certificate/);
-});
-
 test("tls: required rejects clients without TLS, and a new node copies the data encrypted", async (t) => {
+  await applyTlsStep("used");
   await assertKeepsWrites(t, 1, () => applyTlsStep("required"));
   assert.match(await queryAsClient("SELECT 1"), /no encryption/);
   assert.match(await queryAsClient("SELECT 1", 2), /certificate verify failed/);
@@ -118,6 +124,7 @@ test("manual changes to the TLS setup are detected, and repaired by a push", asy
   for (const change of [
     "echo 'host all all all scram-sha-256' >>/var/lib/postgresql/ha-cluster/pg_hba.conf",
     "echo >>/etc/patroni/ha-cluster-tls/ca.pem",
+    "sed -i /authentication:.*patroni/d /etc/patroni/config.yml",
   ]) {
     await on(1, change);
     assert.equal(await readDrift(), "TLS");
@@ -181,7 +188,7 @@ for (const runtime of ["java", "php", "python", "rails"])
     }
   });
 
-test("the end of a rotation restarts nothing, and the old certificates work for neither clients nor nodes", async (t) => {
+test("the end of a rotation restarts no database, and the old certificates work for neither clients nor nodes", async (t) => {
   const writer = await cluster.waitForWriter();
   const startTime = await cluster.sql(writer, "SELECT pg_postmaster_start_time()");
   const pem = derived(1).databaseCertificates("192.0.2.1", undefined, "ecdsa");
@@ -195,15 +202,18 @@ PGSSLCERT=/old.pem PGSSLKEY=/old.pem psql -Xw -h ${cluster.address(writer)} -U p
   assert.match(await queryAsClient("SELECT 1", 1), /certificate verify failed/);
   assert.equal(await queryAsPeer(2), "1");
   assert.match(await queryAsPeer(1), /unknown ca/);
+  const askEtcd = (pem: string) => on(0, `curl -sk --cert ${pem} https://${cluster.address(1)}:2379/health || :`);
+  assert.equal(await askEtcd("/old.pem"), "");
+  assert.match(await askEtcd("/etc/patroni/ha-cluster-tls/node.pem"), /"health":"true"/);
 });
 
-test("disabling TLS step by step leaves no private key on the server", async (t) => {
+test("disabling TLS for clients step by step leaves replication encrypted", async (t) => {
   await applyTlsStep("used");
   await assertKeepsWrites(t, undefined, async () => {
     await applyTlsStep("offered");
     await applyTlsStep("none");
   });
-  assert.equal(await on(1, "grep -rls 'PRIVATE KEY' /etc/patroni /etc/ha-cluster || :"), "");
+  assert.equal(await countPlaintextInWrite(), 1);
 });
 
 test("a new cluster can be bootstrapped with tls: required", async () => {

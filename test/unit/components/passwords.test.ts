@@ -7,6 +7,7 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { createPlan } from "../../../core/plan/plan";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import type { KeyPair } from "../../../core/secrets/openssh";
+import { renderDatabaseCertificates } from "../../../core/tiers/database/render/tls";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
@@ -90,7 +91,7 @@ describe("rotating the database password, the SSH client key and the host keys",
 
   test("databases have old and new certificates before applications trust the new CA, and only the new ones at the end", () => {
     const secret = (name: string): string => (resources[positionOf(name)]!.inputs["stdin"] as { value: string }).value;
-    const of = (...versions: number[]): string => derived.databaseCertificates(planned.internal.vip, versions);
+    const of = (...versions: number[]): string => renderDatabaseCertificates(planned.database!, derived, versions);
     for (const { id } of planned.databases) {
       assert.deepEqual([secret(`${id}-passwords`), secret(`${id}-password`)], [`${of(1, 2)}end\n`, `${of(2)}end\n`]);
       assert.ok(secret(`${id}-secrets`).includes(of(2)));

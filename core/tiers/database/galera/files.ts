@@ -2,7 +2,7 @@ import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file";
 import { renderSystemdSandbox, renderSandboxDropIn, TMPDIR_ON_DISK } from "../../../base/confinement";
 import { type DatabaseCluster, type DatabaseNode, renderClusterMemberSettings } from "../cluster";
 import { renderServerSettings } from "../serverSettings";
-import { isTlsLevelAtLeast, getDatabaseTlsLevel, renderTlsSettings } from "../tls";
+import { isTlsLevelAtLeast, renderTlsSettings } from "../tls";
 import type { WitnessDefinition } from "../engine";
 
 /** The path of the configuration file that MariaDB reads only at startup. */
@@ -17,21 +17,24 @@ export const MARIADB_DROP_IN = "/etc/systemd/system/mariadb.service.d/ha-cluster
 const TLS_PATHS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };
 
 /**
- * MariaDB's TLS settings. The joining node chooses the state transfer (SST) method. With `database.tls` at `used` or
- * `required` that is mariabackup, which `encrypt` secures with TLS. `ssl-mode` keeps rsync compatible with nodes at
- * lower TLS levels (wsrep_sst_rsync would otherwise require stunnel). mariabackup logs in over the Unix socket as its
- * own system user.
+ * Secures state transfers (SST) by mariabackup with mutual TLS. `ssl-mode` lets a cluster that is still moving to TLS
+ * use rsync, which would otherwise require stunnel.
  */
-const MARIADB_TLS_CONFIG = `wsrep_sst_auth = mysql:
+const STATE_TRANSFER_TLS_CONFIG = `
+[sst]
+encrypt = 4
+ssl-mode = DISABLED
+tca = ${TLS_PATHS.ca}
+tcert = ${TLS_PATHS.node}
+tkey = ${TLS_PATHS.node}
+`;
 
+/** Not the default, because many clients use TLS whenever it is offered, and then fail to verify the certificate. */
+const CLIENT_TLS_CONFIG = `
 [mysqld]
 ssl-ca = ${TLS_PATHS.ca}
 ssl-cert = ${TLS_PATHS.node}
 ssl-key = ${TLS_PATHS.node}
-
-[sst]
-encrypt = 4
-ssl-mode = DISABLED
 `;
 
 /**
@@ -97,7 +100,6 @@ export function renderGaleraFiles(cluster: DatabaseCluster, node: DatabaseNode):
     // '/tmp/…'`.
     renderSandboxDropIn("mariadb", { PrivateTmp: undefined }),
     file("/etc/systemd/system/galera-status.socket", renderStatusSocket(cluster, node)),
-    ...renderStateTransferFiles(cluster),
     ...renderWriteSetCacheFiles(cluster),
     ...renderMariadbClientFiles(cluster),
     ...GALERA_STATIC_UNIT_FILES,
@@ -114,14 +116,6 @@ export function renderMariadbClientFiles(cluster: DatabaseCluster): ConfigFile[]
     : [file("/etc/mysql/conf.d/ha-cluster-client.cnf", "[client-mariadb]\nloose-skip-ssl-verify-server-cert\n")];
 }
 
-/** Renders Galera's state transfer (SST) settings for the galera-status service, which cannot read /etc/ha-cluster. */
-function renderStateTransferFiles(cluster: DatabaseCluster): ConfigFile[] {
-  const above = cluster.settings.mariabackupAbove as number | undefined;
-  return above === undefined
-    ? []
-    : [file("/etc/mysql/ha-cluster-transfers", `ABOVE=${above}\nTLS=${getDatabaseTlsLevel(cluster)}\n`)];
-}
-
 /** MariaDB ignores this option group. node/galera-sizes.sh reads it at the next start. */
 function renderWriteSetCacheFiles(cluster: DatabaseCluster): ConfigFile[] {
   const size = cluster.settings.writeSetCache as number | undefined;
@@ -134,7 +128,7 @@ function renderWriteSetCacheFiles(cluster: DatabaseCluster): ConfigFile[] {
  * Renders wsrep_provider_options. The evs timings, mainly suspect_timeout, cut the write outage after losing the writer
  * from 6 s to under 3 s. The segment reduces traffic between datacenters.
  */
-function renderWsrepProviderOptions(cluster: DatabaseCluster, segment: number, { ca, node }: typeof TLS_PATHS): string {
+function renderWsrepProviderOptions(segment: number, { ca, node }: typeof TLS_PATHS): string {
   return [
     `gmcast.segment=${segment}`,
     "evs.keepalive_period=PT0.3S",
@@ -142,20 +136,19 @@ function renderWsrepProviderOptions(cluster: DatabaseCluster, segment: number, {
     "evs.suspect_timeout=PT1.5S",
     "evs.inactive_timeout=PT4S",
     "evs.install_timeout=PT4S",
-    ...(isTlsLevelAtLeast(cluster, "offered")
-      ? ["socket.ssl=yes", `socket.ssl_ca=${ca}`, `socket.ssl_cert=${node}`, `socket.ssl_key=${node}`]
-      : []),
-    ...(getDatabaseTlsLevel(cluster) === "offered" ? ["socket.dynamic=true"] : []),
+    "socket.ssl=yes",
+    `socket.ssl_ca=${ca}`,
+    `socket.ssl_cert=${node}`,
+    `socket.ssl_key=${node}`,
   ].join(";");
 }
 
 /**
- * Renders the peers that a member dials. With socket.dynamic, a member that dials itself can mistake that connection for
- * a duplicate node, and exit. At other TLS levels its own address stays, because removing it would restart every node.
+ * Renders the peers that a member dials. While the cluster moves to TLS (socket.dynamic), a member that dials itself can
+ * mistake that connection for a duplicate node, and exit.
  */
 function renderClusterAddress(cluster: DatabaseCluster, own: string): string {
-  const omitted = getDatabaseTlsLevel(cluster) === "offered" ? own : undefined;
-  return `gcomm://${cluster.possiblePeers.filter((peer) => peer !== omitted).join(",")}`;
+  return `gcomm://${cluster.possiblePeers.filter((peer) => peer !== own).join(",")}`;
 }
 
 /**
@@ -174,7 +167,7 @@ StartLimitIntervalSec=0
 [Service]
 ExecStart=${SERVER_SCRIPTS_DIR}/galera-arbitrate.sh --group ${cluster.name} --address ${renderClusterAddress(cluster, address)} \\
     --donor ${cluster.nodes.at(-1)!.name}, \\
-    --options "${renderWsrepProviderOptions(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
+    --options "${renderWsrepProviderOptions(segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
 RuntimeDirectory=garb
 TimeoutStopSec=15
 Restart=always
@@ -185,6 +178,7 @@ WantedBy=multi-user.target
 `,
 };
 
+/** With `wsrep_sst_auth = mysql:`, mariabackup logs in over the Unix socket as its own system user. */
 function renderGaleraStartupConfig(cluster: DatabaseCluster, { name, segment, address }: DatabaseNode): string {
   return `[mysqld]
 bind-address = ${address}
@@ -200,9 +194,10 @@ wsrep_cluster_name = ${cluster.name}
 wsrep_cluster_address = ${renderClusterAddress(cluster, address)}
 wsrep_node_address = ${address}
 wsrep_node_name = ${name}
-wsrep_sst_method = ${isTlsLevelAtLeast(cluster, "used") ? "mariabackup" : "rsync"}
-wsrep_provider_options = "${renderWsrepProviderOptions(cluster, segment, TLS_PATHS)}"
-${isTlsLevelAtLeast(cluster, "offered") ? MARIADB_TLS_CONFIG : ""}`;
+wsrep_sst_method = mariabackup
+wsrep_sst_auth = mysql:
+wsrep_provider_options = "${renderWsrepProviderOptions(segment, TLS_PATHS)}"
+${STATE_TRANSFER_TLS_CONFIG}${isTlsLevelAtLeast(cluster, "offered") ? CLIENT_TLS_CONFIG : ""}`;
 }
 
 /**

@@ -89,14 +89,11 @@ export const galera: DatabaseEngine = {
     },
     mariabackupAbove: {
       schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024).register(docs, {
-        description:
-          "The data size in MiB from which a state transfer uses mariadb-backup instead of rsync. rsync locks the donor; mariadb-backup lets it keep applying writes. Run `ha-cluster patch` before you set this key, so that the package matches MariaDB's version",
-        default: "always rsync; always mariadb-backup if `tls` is `used` or `required`",
+        description: "Ignored, because every state transfer uses mariadb-backup",
         limits: "Galera only",
       }),
       effect: "reload",
-      details:
-        "MariaDB does not restart. The new size threshold applies to the next Galera node that joins. Setting `mariabackupAbove` installs mariadb-backup, so run `ha-cluster patch` first",
+      details: "Nothing changes, because `mariabackupAbove` is ignored",
     },
   },
   writerSelection: "sticky",
@@ -162,7 +159,7 @@ export const galera: DatabaseEngine = {
     dataLossWarning:
       "Writes that the lost nodes acknowledged after this node lost contact with them are missing. If all nodes lost power together, the writer's last transactions may be missing.",
   },
-  tls: { keyKind: "ed25519", roles: ["database", "witness"], restartsOnRotation: true },
+  tls: { keyKind: "ed25519", restartsOnRotation: true },
   slowQueryLog: { unit: "galera-slow-queries" },
   witness: GALERA_WITNESS,
   dumpFormat: MARIADB_DUMP,

@@ -5,9 +5,12 @@
 #   ENGINE_tls_group              prints the group that may read them
 #   ENGINE_tls_reload             makes a running database load them, and returns 1 if it is too early for that
 #   ENGINE_tls_accepts_plaintext  succeeds if the running database accepts clients without TLS
+#   ENGINE_tls_peer_problem       prints any manual change that affects TLS between the nodes
 set -eu
 
-tls_settings_path() { if [ -e /etc/ha-cluster/witness ]; then echo /etc/ha-cluster/witness; else echo "/etc/ha-cluster/$1"; fi; }
+tls_is_witness() { [ -e /etc/ha-cluster/witness ]; }
+
+tls_settings_path() { if tls_is_witness; then echo /etc/ha-cluster/witness; else echo "/etc/ha-cluster/$1"; fi; }
 
 tls_override_path() { echo "$STATE/$1-certificates"; }
 
@@ -78,9 +81,6 @@ tls_receive_override() {
     ! cmp -s "$override" "$(tls_deployed_certs_path "$1")" || rm "$override"
 }
 
-# Deletes the certificates if TLS is off. Call it only after the database has restarted without them.
-tls_remove_if_disabled() { [ -n "$(tls_deployed_certs_path "$1")" ] || rm -rf "$("$1_tls_folder")" "$(tls_override_path "$1")"; }
-
 # tls_lacks ENGINE: prints how the TLS setup differs from the deployed one. Keep this name: on-demand/inspect.sh also
 # calls it on servers with older scripts.
 tls_lacks() {
@@ -88,5 +88,7 @@ tls_lacks() {
         echo "the certificates in $("$1_tls_folder") differ from the pushed ones"
     elif [ "$(setting "$(tls_settings_path "$1")" TLS)" = required ] && "$1_tls_accepts_plaintext"; then
         echo "clients can connect without TLS"
+    else
+        "$1_tls_peer_problem"
     fi
 }

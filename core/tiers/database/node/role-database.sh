@@ -35,6 +35,13 @@ call_engine_hook() {
     [ -z "$engine" ] || "${engine}_$1"
 }
 
+# call_peer_tls NAME [ARGUMENT]: calls a function of database-peer-tls.sh for this server.
+call_peer_tls() {
+    local engine
+    engine=$(detect_database_engine)
+    [ -z "$engine" ] || "peer_tls_$1" "$engine" "/etc/ha-cluster/$engine" "${2-}"
+}
+
 database_packages() {
     echo nftables
     call_engine_hook packages
@@ -59,6 +66,7 @@ print_engine_mismatch() {
 database_pre_install() {
     [ -z "$(print_engine_mismatch)" ] || fail "$(print_engine_mismatch)"
     call_engine_hook pre_install
+    call_peer_tls choose_first_stage
     backup_validate_settings
 }
 
@@ -91,6 +99,10 @@ database_health_problem() {
 database_leave_service() { call_engine_hook leave_service; }
 
 database_pending_restart() { call_engine_hook pending_restart; }
+
+database_required_restart() { call_peer_tls required_restart "${1-}"; }
+
+database_prepare_restart() { call_peer_tls advance; }
 
 database_step_down() { call_engine_hook step_down; }
 

@@ -40,11 +40,8 @@ witness_daemons() { setting "$(witness_settings_path)" SERVICE; }
 
 # witness_files_requiring_restart: prints the files whose change requires a restart of the witness.
 witness_files_requiring_restart() {
-    local certificates
     echo "/etc/systemd/system/$(witness_daemons).service"
-    # Ignore removed certificates: the push of secret files deletes them before the unit file stops using them.
-    certificates=$(setting "$(witness_settings_path)" CERTIFICATES)
-    [ ! -e "$certificates" ] || echo "$certificates"
+    setting "$(witness_settings_path)" CERTIFICATES
 }
 
 witness_health_problem() {
@@ -55,7 +52,15 @@ witness_is_voting() { [ -e $WITNESS_FACTS ] && [ -z "$(witness_health_problem)" 
 
 witness_pre_install() {
     if grep -qF "$(witness_files_requiring_restart)" "$INCOMING/changes" && witness_is_voting; then call_witness_hook check_removable; fi
+    call_witness_peer_tls choose_first_stage
 }
+
+# call_witness_peer_tls NAME [ARGUMENT]: calls a function of database-peer-tls.sh for this server.
+call_witness_peer_tls() { "peer_tls_$1" "$(setting "$(witness_settings_path)" ENGINE)" $WITNESS_FACTS "${2-}"; }
+
+witness_required_restart() { call_witness_peer_tls required_restart "${1-}"; }
+
+witness_prepare_restart() { call_witness_peer_tls advance; }
 
 witness_stop() {
     call_witness_hook leave_cluster

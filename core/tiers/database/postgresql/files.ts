@@ -9,7 +9,7 @@ import {
 } from "../cluster";
 import type { WitnessDefinition } from "../engine";
 import { renderServerSettings } from "../serverSettings";
-import { getDatabaseTlsLevel, isTlsLevelAtLeast, renderTlsSettings } from "../tls";
+import { getDatabaseTlsLevel, renderTlsSettings } from "../tls";
 import { withPreloadedLibraries } from "./extensions";
 
 export const POSTGRESQL_PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
@@ -19,7 +19,10 @@ export const DEFAULT_MAX_CONNECTIONS = readShellConstant(
   "DEFAULT_MAX_CONNECTIONS",
 );
 
-const TLS_FOLDER = readShellConstant("core/tiers/database/postgresql/node/postgresql-ask.sh", "PG_TLS_FOLDER");
+const readPath = (name: string): string =>
+  readShellConstant("core/tiers/database/postgresql/node/postgresql-ask.sh", name);
+const TLS_FOLDER = readPath("PG_TLS_FOLDER");
+const ETCD_TLS_FOLDER = readPath("ETCD_TLS_FOLDER");
 
 /** The lowest `ttl` that current Patroni releases accept. */
 export const PATRONI_MIN_TTL = 20;
@@ -27,7 +30,9 @@ export const PATRONI_MIN_TTL = 20;
 export const POSTGRESQL_SCRIPT_SETTINGS = "/etc/ha-cluster/postgresql";
 /** The path of the file with `database.settings`; see node/postgresql-parameters.sh. */
 export const POSTGRESQL_PARAMETERS_FILE = "/etc/ha-cluster/postgresql-settings.conf";
-export const PATRONI_CONFIG = "/etc/patroni/config.yml";
+/** node/postgresql-config.sh generates Patroni's configuration file from this one. */
+const PATRONI_TEMPLATE = readPath("PATRONI_TEMPLATE");
+const PATRONI_CONFIG = "/etc/patroni/config.yml";
 export const ETCD_UNIT_PATH = "/etc/systemd/system/etcd.service";
 
 /**
@@ -99,7 +104,7 @@ export function renderPostgresqlFiles(
   return [
     file(POSTGRESQL_SCRIPT_SETTINGS, renderScriptSettings(cluster, node, settings)),
     ...(parameters === "" ? [] : [file(POSTGRESQL_PARAMETERS_FILE, parameters)]),
-    file(PATRONI_CONFIG, renderPatroniConfig(cluster, node, settings)),
+    file(PATRONI_TEMPLATE, renderPatroniConfig(cluster, node, settings)),
     PATRONI_UNIT,
     ...(settings.watchdog ? [WATCHDOG_DROP_IN] : []),
     file(ETCD_UNIT_PATH, renderEtcdUnit(cluster, node)),
@@ -109,7 +114,7 @@ export function renderPostgresqlFiles(
 export const ETCD_WITNESS: WitnessDefinition = {
   service: "etcd",
   renderSystemdUnit: (cluster, node) => renderEtcdUnit(cluster, node, WITNESS_SETTINGS_FILE),
-  renderScriptSettings: (cluster, { name }) => `NAME=${name}\nCLUSTER=${cluster.name}\n`,
+  renderScriptSettings: (cluster, { name }) => `NAME=${name}\nCLUSTER=${cluster.name}\n${renderTlsSettings(cluster)}`,
   trustedUsers: ["root", "etcd"],
 };
 
@@ -142,7 +147,7 @@ ${renderTlsSettings(cluster)}`;
  * Renders Patroni's configuration, which uses etcd's API v2. With v3, Debian 12's Patroni 3.0.2 overwrites the key of a
  * live leader, which results in two writers (fixed in 3.0.3).
  *
- * Nodes trust each other by address; the firewall lets only these daemons and root connect from those addresses.
+ * The nodes share one certificate, which is the credential of the superuser and of replication.
  * `bootstrap` applies only once. After that its `dcs` section is stored in etcd, where the operator may tune it.
  */
 function renderPatroniConfig(
@@ -151,7 +156,8 @@ function renderPatroniConfig(
   { watchdog }: PostgresqlSettings,
 ): string {
   const { name: scope, possiblePeers } = cluster;
-  const tls = renderPatroniTlsOptions(cluster);
+  const [ca, node] = [`${TLS_FOLDER}/ca.pem`, `${TLS_FOLDER}/node.pem`];
+  const clientTls = `sslmode: verify-ca, sslrootcert: ${ca}, sslcert: ${node}, sslkey: ${node}`;
   // Patroni's default watchdog safety margin of 5 s leaves no time for one slow etcd response. A hung etcd can still
   // make the watchdog reset the primary's server.
   const watchdogConfig = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
@@ -164,6 +170,10 @@ restapi:
   allowlist: [${possiblePeers.join(", ")}]
 etcd:
   hosts: ${possiblePeers.map((each) => `${each}:${POSTGRESQL_PORTS.etcd}`).join(",")}
+  protocol: https
+  cacert: ${ca}
+  cert: ${node}
+  key: ${node}
 watchdog:
   ${watchdogConfig}
 bootstrap:
@@ -187,44 +197,35 @@ postgresql:
   remove_data_directory_on_rewind_failure: true
   basebackup: { checkpoint: fast }
   authentication:
-    superuser: { username: postgres${tls.client} }
-    replication: { username: replicator${tls.client} }
+    superuser: { username: postgres, ${clientTls} }
+    replication: { username: replicator, ${clientTls} }
   parameters:
     unix_socket_directories: /run/postgresql
     wal_retrieve_retry_interval: 500ms
     # Else a standby gives up a backup whose rows the writer has cleared away.
     hot_standby_feedback: "on"
-${tls.server}  pg_hba:
+    ssl: "on"
+    ssl_ca_file: ${ca}
+    ssl_cert_file: ${node}
+    ssl_key_file: ${node}
+  pg_hba:
     - local all postgres peer
-${trusted.map((each) => `    - ${tls.peerType} ${each}/32 trust${tls.peerOptions}\n`).join("")}    - host all postgres all reject
-    - ${tls.clientType} all all all scram-sha-256
+${trusted.map((each) => `    - hostssl ${each}/32 trust clientcert=verify-ca\n`).join("")}    - host all postgres all reject
+    - ${getDatabaseTlsLevel(cluster) === "required" ? "hostssl" : "host"} all all all scram-sha-256
 `;
 }
 
 /**
- * At `offered`, nodes already present their certificates, so that a peer at `used` accepts them. They verify only the
- * CA, because the certificate names the internal VIP.
+ * Renders etcd's systemd unit. `Type=notify` is avoided, because it would block the boot until etcd has a majority.
+ * postgresql-etcd.sh sets URL_SCHEME, which is `https` unless the cluster is still moving to TLS.
  */
-function renderPatroniTlsOptions(cluster: DatabaseCluster) {
-  const [ca, node] = [`${TLS_FOLDER}/ca.pem`, `${TLS_FOLDER}/node.pem`];
-  const [isOffered, isUsed] = [isTlsLevelAtLeast(cluster, "offered"), isTlsLevelAtLeast(cluster, "used")];
-  return {
-    client: isOffered
-      ? `, sslmode: ${isUsed ? "verify-ca" : "prefer"}, sslrootcert: ${ca}, sslcert: ${node}, sslkey: ${node}`
-      : "",
-    server: isOffered
-      ? `    ssl: "on"\n    ssl_ca_file: ${ca}\n    ssl_cert_file: ${node}\n    ssl_key_file: ${node}\n`
-      : "",
-    peerType: isUsed ? "hostssl" : "host",
-    peerOptions: isUsed ? " clientcert=verify-ca" : "",
-    clientType: getDatabaseTlsLevel(cluster) === "required" ? "hostssl" : "host",
-  };
-}
-
-/** Renders etcd's systemd unit. `Type=notify` is avoided, because it would block the boot until etcd has a majority. */
 function renderEtcdUnit({ name: token }: DatabaseCluster, { name, address }: DatabaseNode, ...facts: string[]): string {
   const script = (what: string): string => [`+${SERVER_SCRIPTS_DIR}/postgresql-etcd.sh`, what, ...facts].join(" ");
-  const [clients, peers] = [POSTGRESQL_PORTS.etcd, POSTGRESQL_PORTS.raft].map((port) => `http://${address}:${port}`);
+  const [clients, peers] = [POSTGRESQL_PORTS.etcd, POSTGRESQL_PORTS.raft].map(
+    (port) => `\${URL_SCHEME}://${address}:${port}`,
+  );
+  const tls = (prefix: string): string =>
+    `${prefix}client-cert-auth ${prefix}trusted-ca-file ${ETCD_TLS_FOLDER}/ca.pem ${prefix}cert-file ${ETCD_TLS_FOLDER}/node.pem ${prefix}key-file ${ETCD_TLS_FOLDER}/node.pem`;
   return `[Unit]
 Description=etcd, in which databases elect their writer
 After=network-online.target nftables.service
@@ -239,6 +240,8 @@ ExecStartPre=${script("join")}
 ExecStart=/usr/bin/etcd --name ${name} --data-dir /var/lib/etcd/ha-cluster --initial-cluster-token ${token} \\
     --listen-client-urls ${clients!} --advertise-client-urls ${clients!} \\
     --listen-peer-urls ${peers!} --initial-advertise-peer-urls ${peers!} \\
+    ${tls("--")} \\
+    ${tls("--peer-")} \\
     --enable-v2 --pre-vote --snapshot-count 10000 --heartbeat-interval 100 --election-timeout 600
 ExecStartPost=${script("vote")}
 Restart=always

@@ -7,7 +7,6 @@ import { EXTENSION_SETTING_DEFINITIONS } from "./extensions";
 import {
   DEFAULT_MAX_CONNECTIONS,
   ETCD_UNIT_PATH,
-  PATRONI_CONFIG,
   PATRONI_MIN_TTL,
   PATRONI_UNIT,
   POSTGRESQL_PARAMETERS_FILE,
@@ -132,15 +131,14 @@ export const postgresql: DatabaseEngine = {
   renderConfigFiles: (cluster, node) =>
     renderPostgresqlFiles(cluster, node, { ...DEFAULT_POSTGRESQL_SETTINGS, ...cluster.settings }),
   staticConfigFiles: [PATRONI_UNIT],
-  needsRestartForFile: (path) =>
-    [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT_PATH].includes(path),
+  needsRestartForFile: (path) => [PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT_PATH].includes(path),
   services: ["patroni", "etcd"],
   dataFolder: "/var/lib/postgresql",
   daemons: [
     {
       unit: "patroni.service",
       runMode: "always",
-      configPaths: /\/patroni(\/config\.yml|\.service)$/,
+      configPaths: /\/patroni\.service$/,
       configLoadedAtStartOf: "main",
     },
     { unit: "etcd.service", runMode: "always", configPaths: /\/etcd\.service$/, configLoadedAtStartOf: "main" },
@@ -185,9 +183,8 @@ export const postgresql: DatabaseEngine = {
     dataLossWarning:
       "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
   },
-  // libpq binds a SCRAM login to the digest of the certificate's signature, and Ed25519 has none. etcd, which is all
-  // that a witness runs, carries no rows.
-  tls: { keyKind: "ecdsa", roles: ["database"], restartsOnRotation: false },
+  // libpq binds a SCRAM login to the digest of the certificate's signature, and Ed25519 has none.
+  tls: { keyKind: "ecdsa", restartsOnRotation: false },
   // Patroni puts only one space after the severity.
   slowQueryLog: { unit: "patroni", filter: { message: "[A-Z]:  ", slowQuery: /LOG: {2}duration: / } },
   witness: ETCD_WITNESS,

@@ -9,6 +9,7 @@ import { type DatabaseCluster, requireDatabaseCluster, getDatabaseNode } from ".
 import { getDatabaseEngine } from "../engines";
 import { renderDiskReserveUnit } from "../reserve/reserve";
 import { renderDatabaseUserFiles, renderDatabaseUserPasswordFiles } from "../users/users";
+import { PEER_TLS_FILE } from "../tls";
 import type { Secrets } from "../../../config/spec";
 import { renderWitnessFiles } from "../witness";
 import { renderSystemFiles } from "../../../render/system";
@@ -46,12 +47,13 @@ function renderQuorumMemberFiles(
   users?: string[],
 ): ConfigFile[] {
   const { reserved } = plan.firewall;
-  return renderSystemFiles(plan, node, {
+  const systemFiles = renderSystemFiles(plan, node, {
     ...(node.role === "database" && { sysctls: DATABASE_SYSCTLS }),
     heldPackages: getDatabaseEngine(requireDatabaseCluster(plan)).heldPackages,
     services,
     reserved: reserved && { ...reserved, ...(users && { users }) },
   });
+  return [...systemFiles, PEER_TLS_FILE];
 }
 
 /** The secrets from the stack file that database servers receive. */

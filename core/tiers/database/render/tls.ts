@@ -2,6 +2,8 @@ import { type ConfigFile, file, secretFile } from "../../../base/file";
 import type { Plan } from "../../../plan/plan";
 import type { Role } from "../../../plan/servers";
 import type { DerivedSecrets } from "../../../secrets/derive";
+import type { SecretVersion } from "../../../plan/versions";
+import type { DatabaseCluster } from "../cluster";
 import { getDatabaseEngine } from "../engines";
 import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tls";
 import { DATABASE_CA_FILE } from "../../app/render/environment";
@@ -9,13 +11,25 @@ import { DATABASE_CA_FILE } from "../../app/render/environment";
 type DatabaseCertificates = Pick<DerivedSecrets, "databaseCaCertificate" | "databaseCertificates">;
 
 /**
- * The files that `database.tls` adds to a server's secrets. The CA certificate is public, but is derived from the
+ * The database's certificates among a server's secrets. The CA certificate is public, but is derived from the
  * stack's `rootSecret`, which the plan does not contain.
  */
 export function renderDatabaseTlsFiles({ database }: Plan, role: Role, secrets: DatabaseCertificates): ConfigFile[] {
-  if (!database || !isTlsLevelAtLeast(database, "offered")) return [];
-  const { keyKind, roles } = getDatabaseEngine(database).tls;
-  if (roles.includes(role))
-    return [secretFile(DATABASE_CERTIFICATES_FILE, secrets.databaseCertificates(database.address, undefined, keyKind))];
-  return role === "app-server" ? [file(DATABASE_CA_FILE, secrets.databaseCaCertificate(undefined, keyKind))] : [];
+  if (!database) return [];
+  if (role === "database" || role === "witness")
+    return [secretFile(DATABASE_CERTIFICATES_FILE, renderDatabaseCertificates(database, secrets))];
+  const { keyKind } = getDatabaseEngine(database).tls;
+  return role === "app-server" && isTlsLevelAtLeast(database, "offered")
+    ? [file(DATABASE_CA_FILE, secrets.databaseCaCertificate(undefined, keyKind))]
+    : [];
+}
+
+/** The certificates of the nodes and the witness. Clients verify the internal VIP, and etcd the members' addresses. */
+export function renderDatabaseCertificates(
+  cluster: DatabaseCluster,
+  secrets: DatabaseCertificates,
+  versions?: readonly SecretVersion[],
+): string {
+  const { keyKind } = getDatabaseEngine(cluster).tls;
+  return secrets.databaseCertificates(cluster.address, versions, keyKind, cluster.possiblePeers);
 }

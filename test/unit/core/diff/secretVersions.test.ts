@@ -185,7 +185,7 @@ describe("rotating the database password", () => {
       renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES),
     );
     assert.match(lines[0]!, /the application reads it from its file$/);
-    assert.equal(lines.at(-1), "customers: no impact");
+    assert.doesNotMatch(lines.join(), /application restarts/);
   });
 
   test("the summary describes the database password rotation", () => {
@@ -196,9 +196,10 @@ describe("rotating the database password", () => {
       renderConfigTextByServer(DEPLOYED_PLAN, SAMPLES),
     );
     assert.deepEqual(lines, [
-      "dc1  app-dc1-1: gets the new database password; the application restarts",
-      "dc2  app-dc2-1: gets the new database password; the application restarts",
-      "dc3  app-dc3-1: gets the new database password; the application restarts",
+      ...["dc1", "dc2", "dc3"].flatMap((dc) => [
+        `${dc}  app-${dc}-1: gets the new database password; the application restarts`,
+        `     db-${dc}: gets new TLS certificates, which rotate with the database password; after the rotation, the database restarts once the other nodes are synced; clients of the writer must reconnect`,
+      ]),
       "databases: accept password versions 1 and 2 until every application has version 2, then only that version",
       "customers: servers are briefly unavailable one at a time, while the others keep serving",
     ]);

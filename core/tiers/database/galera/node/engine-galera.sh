@@ -20,13 +20,8 @@ BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 REPLACE_APPLIERS_SQL='SET @threads = @@wsrep_slave_threads;
     SET GLOBAL wsrep_slave_threads = 2 * @threads; DO SLEEP(0.5); SET GLOBAL wsrep_slave_threads = @threads'
 
-# State transfers use rsync. With TLS, or above database.mariabackupAbove, they use mariadb-backup and socat.
-galera_packages() {
-    printf '%s\n' mariadb-server galera-4 rsync socat tzdata
-    ! grep -qs ^TLS= "$INCOMING/files$GALERA_NODE_FILE" "$GALERA_NODE_FILE" "$INCOMING/files$GALERA_SST_SETTINGS_FILE" "$GALERA_SST_SETTINGS_FILE" ||
-        printf '%s\n' mariadb-backup openssl
-    ! grep -qsx METHOD=physical "$INCOMING/files$BACKUP_SETTINGS" "$BACKUP_SETTINGS" || echo mariadb-backup
-}
+# State transfers use mariadb-backup, socat and openssl.
+galera_packages() { printf '%s\n' mariadb-server galera-4 mariadb-backup openssl rsync socat tzdata; }
 
 galera_daemons() { printf '%s\n' mariadb mysql; }
 
@@ -45,6 +40,10 @@ galera_validate_config() {
 
 galera_pre_install() {
     tls_refuse_skipped_rollout_step galera mariadb_is_synced
+    # Applications expect a new value of database.tls to be in effect.
+    if [ "$(mariadb_state)" = active ] && [ "$(grep -s ^TLS= "$INCOMING/files$GALERA_NODE_FILE")" = "$(grep -s ^TLS= "$GALERA_NODE_FILE")" ]; then
+        peer_tls_defer_restart "$GALERA_NODE_FILE" "$GALERA_CONFIG"
+    fi
     galera_require_safe_config_change "$INCOMING/changes"
 }
 
@@ -52,7 +51,6 @@ galera_apply_config() {
     tls_install_certificates galera
     mariadb_apply_config
     tls_install_certificates galera # repeated, because the first call cannot reload certificates while MariaDB is still starting
-    tls_remove_if_disabled galera
     mariadb_upgrade_tables
     remove_unused_binary_logs
     apply_innodb_enforcement
@@ -127,7 +125,7 @@ galera_unapplied_files() {
     is_managed_file "$GALERA_CONFIG" || return 0
     if ! is_unit_running_and_enabled mariadb || ! galera_is_cluster_member || galera_is_stuck_as_donor; then
         echo "$GALERA_NODE_FILE"
-    elif file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
+    elif ! peer_tls_is_restart_deferred "$GALERA_CONFIG" && file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
     [ -z "$(account_lacks)$(version_lacks)" ] && tls_is_up_to_date galera || echo "$GALERA_NODE_FILE"

@@ -34,6 +34,9 @@ cd ${GVWSTATE%/*}
 ! is_only_member || rm $GVWSTATE
 [ -z "$(tls_deployed_certs_path galera)" ] || for part in ca.pem node.pem; do tls_extract_pem galera $part | install -m 0400 -o nobody /dev/stdin /run/garb/$part; done
 until is_any_database_running; do sleep 1; done
+if has_peer_tls_files $GALERA_NODE_FILE && [ "$(peer_tls_read_stage)" = offered ]; then
+    for argument; do shift && set -- "$@" "$(echo "$argument" | sed 's/;socket\.ssl=yes/&;socket.dynamic=true/')"; done
+fi
 setpriv --reuid nobody --regid nogroup --clear-groups garbd "$@" &
 garbd=$!
 {

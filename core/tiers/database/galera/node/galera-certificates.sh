@@ -22,7 +22,8 @@ tls_install_certificates galera
 tls_is_up_to_date galera || fail "Cannot load the certificates while MariaDB is $(mariadb_state). Wait until it is running (see journalctl -u mariadb), then run pulumi up again."
 
 # On a reload, Galera 26.4.23 adds the new CAs but keeps the old ones. Until a restart, the old key could still join.
-if [ ! -e "$(tls_override_path galera)" ] && is_unit_running_and_enabled mariadb && file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$(tls_loaded_certs_path galera)"; then
+if [ ! -e "$(tls_override_path galera)" ] && is_unit_running_and_enabled mariadb && galera_runs_with_tls &&
+    file_changed_while_running "$(running_process_start_time "$(unit_property mariadb MainPID)")" "$(tls_loaded_certs_path galera)"; then
     galera_require_safe_restart "Cannot restart MariaDB to drop the old certificates"
     restart_mariadb
 fi

@@ -124,18 +124,6 @@ avoid_writer_as_donor() {
     done
 }
 
-# choose_sst_method: rsync locks the donor for the whole transfer, and mariadb-backup only briefly. Selects
-# mariadb-backup only if every possible donor offers it with this node's TLS setting. Nodes can differ during a rollout.
-choose_sst_method() {
-    local peers peer
-    peers=$(galera_filter_peers 'mode == "primary"')
-    [ -n "$peers" ] && [ -n "$(galera_sst_setting ABOVE)" ] || return 0
-    for peer in $peers; do
-        [ "$(galera_peer_status_value "$peer" "$STATUS_STREAMING")" = "tls=$(galera_sst_setting TLS)" ] || return 0
-    done
-    SST_OPTIONS="${SST_OPTIONS:+$SST_OPTIONS }--wsrep-sst-method=mariabackup"
-}
-
 check_safe_to_join() {
     local clusters own_uuid seqno diverged_at
     clusters=$(printf '%s\n' "$PEER_STATES" | awk '$2 == "primary" && $3 != "unknown" { sub(/:.*/, "", $3); print $3 }' | sort -u)
@@ -213,12 +201,11 @@ else
     check_safe_to_join
     exclude_newer_donors "$1"
     [ "$1" != start ] || avoid_writer_as_donor
-    [ "$1" != start ] || choose_sst_method
 fi
 if [ "$1" = start ]; then
     [ -z "$SST_OPTIONS" ] || echo "MYSQLD_OPTS=$SST_OPTIONS" >$SST_OPTIONS_FILE
     # From here on, a state transfer may overwrite the data. galera-started.sh marks it as complete again.
-    rm -f $RECOVERED_POSITION_FILE "$DATA_COMPLETE_MARKER"
+    rm -f $RECOVERED_POSITION_FILE "$DATA_COMPLETE_MARKER" "$DEFERRED_RESTART_FILE"
     galera_clear_writer_marker
     # A server that has held data must never bootstrap an empty cluster, even if it loses that data.
     [ "$OWN_POSITION" = nothing ] || rm -f "$GALERA_MAY_BOOTSTRAP_MARKER"

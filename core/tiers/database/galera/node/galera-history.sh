@@ -5,9 +5,10 @@
 # shellcheck disable=SC2034 # used by the scripts that source this file
 set -eu
 
-GALERA_NODE_FILE=/etc/ha-cluster/galera # keys: NODES, NODE, DATABASE, DATABASE_USER, [WITNESS, TLS, CERTIFICATES]
+. "$HERE/database-peer-tls.sh"
+
+GALERA_NODE_FILE=/etc/ha-cluster/galera # keys: NODES, NODE, DATABASE, DATABASE_USER, CERTIFICATES, [WITNESS, TLS]
 GALERA_DYNAMIC_CONFIG=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # settings that apply without a restart
-GALERA_SST_SETTINGS_FILE=/etc/mysql/ha-cluster-transfers # state transfer settings, if database.mariabackupAbove is set
 GRASTATE=/var/lib/mysql/grastate.dat
 GALERA_JOINED_MARKER=$STATE/galera-joined # this node has been synced before, so a cluster already exists
 GALERA_MAY_BOOTSTRAP_MARKER=$STATE/may-found # one-time permission to bootstrap an empty cluster; see galera-founding.sh
@@ -33,7 +34,8 @@ STATUS_POSITION='has' # followed by the node's replication position and state: "
 STATUS_BOOTSTRAPS='founded at' # followed by the cluster's past bootstraps; see history_list_bootstraps
 STATUS_BOOTSTRAP_PENDING='founding not noted yet'
 STATUS_DATA_VERSION='upgraded to' # followed by the MariaDB version that last upgraded the data
-STATUS_STREAMING='streams with' # the node offers state transfers by mariadb-backup; followed by "tls=STEP"
+STATUS_STREAMING='streams with' # read only by earlier releases
+STATUS_PEER_TLS='peer tls' # followed by the node's stage; see database-peer-tls.sh
 STATUS_HAS_DISK_SPACE='room is left' # read only by earlier releases
 STATUS_WITNESS_VOTES='witness votes'
 STATUS_FIRST_MEMBER='first member' # true of one node; breaks a tie in the elections of job-election.sh
@@ -47,7 +49,11 @@ MODE_BOOTSTRAPPING='founding' # the state of a node that is about to bootstrap; 
 GALERA_SYNCED='Synced ON Primary'
 galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
 
-galera_sst_setting() { [ ! -e $GALERA_SST_SETTINGS_FILE ] || setting $GALERA_SST_SETTINGS_FILE "$1"; }
+galera_legacy_tls_stage() { setting "$1" TLS | sed s/required/used/ | grep . || echo none; }
+
+galera_peer_tls_stage() {
+    "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$STATUS_POSITION .*/legacy/p; s/^$STATUS_PEER_TLS //p" | tail -n 1
+}
 
 galera_peers() {
     local self node

@@ -6,7 +6,9 @@
 #   galera-sizes.sh memory   prints the server's memory in MiB
 set -eu
 
+. "${0%/*}/common.sh"
 . "${0%/*}/database-sizes.sh"
+. "${0%/*}/database-peer-tls.sh"
 
 # MariaDB reads this file first, so database.settings and the operator's own option files override it.
 SIZES_FILE=/etc/mysql/conf.d/00-ha-cluster-sizes.cnf
@@ -76,7 +78,17 @@ write_cache_size() {
     rm -f $CACHE_SIZE_FILE
     options=$(sed -n "s/^\(wsrep_provider_options = .*\)\"\$/\1;gcache.size=$(choose_cache_mib)M\"/p" $GALERA_CONFIG)
     write_option_file $CACHE_SIZE_FILE "[galera]
-$options"
+$(echo "$options" | adapt_to_peer_tls_stage)"
+}
+
+# The joining node chooses the state transfer method, and only rsync works with a donor that runs without TLS.
+adapt_to_peer_tls_stage() {
+    has_peer_tls_files /etc/ha-cluster/galera || { cat && return; }
+    case $(peer_tls_read_stage) in
+    none) sed 's/;socket\.ssl[^;]*//g; a wsrep_sst_method = rsync' ;;
+    offered) sed 's/;socket\.ssl=yes/&;socket.dynamic=true/; a wsrep_sst_method = rsync' ;;
+    used) cat ;;
+    esac
 }
 
 # Prints nothing if the operator's own option file replaces the provider options.

@@ -6,7 +6,7 @@
 # protocol tokens of galera-history.sh. They report the position, the bootstrap records and, if applicable:
 #   - a bootstrap that is not yet recorded
 #   - the MariaDB version that upgraded the data
-#   - that this node offers state transfers by mariadb-backup, and its TLS setting
+#   - the stage of TLS between the nodes
 #   - that enough disk space is free
 #   - that the load balancers send clients to this node
 #   - the status of scheduled events (for backups)
@@ -20,6 +20,7 @@ set -eu
 HERE=${0%/*}
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
+LEGACY_SST_SETTINGS_FILE=/etc/mysql/ha-cluster-transfers
 
 [ "${1-}" != all ] || exec "$HERE/galera-watch.pl" "$GALERA_SYNCED"
 # The timeout keeps a slow client or a hanging query from tying up a service instance.
@@ -92,13 +93,12 @@ $STATUS_BOOTSTRAP_PENDING"
 set -- "$VERSION_TABLE_PREFIX"*.frm
 [ ! -e "$1" ] || text="$text
 $STATUS_DATA_VERSION $(mariadb_data_version)"
-threshold_mib=$(galera_sst_setting ABOVE)
-if [ -n "$threshold_mib" ] && [ $mode = primary ]; then
-    # If du times out, assume that the data exceeds the threshold.
-    size=$(timeout 1 du -sm --apparent-size --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
-    [ "${size:-$threshold_mib}" -lt "$threshold_mib" ] || text="$text
-$STATUS_STREAMING tls=$(galera_sst_setting TLS)"
-fi
+# Only earlier releases write this file, and read this line.
+[ ! -e $LEGACY_SST_SETTINGS_FILE ] || text="$text
+$STATUS_STREAMING tls=$(setting $LEGACY_SST_SETTINGS_FILE TLS)"
+# The configuration of an earlier release has no such line.
+! grep -qs '^tca = ' /etc/mysql/mariadb.conf.d/60-ha-cluster.cnf || text="$text
+$STATUS_PEER_TLS $(peer_tls_read_stage)"
 [ $mode != primary ] || [ -s /run/ha-cluster-reserve/problem ] || text="$text
 $STATUS_HAS_DISK_SPACE"
 [ -z "${IS_WRITER-}" ] || [ "$status" != '200 OK' ] || text="$text

@@ -44,7 +44,7 @@ $(galera_recovery_hint)"
         if galera_is_cluster_member; then
             if galera_is_stuck_as_donor; then
                 galera_require_safe_restart "Cannot restart MariaDB, which is stuck as a donor"
-            elif grep -q " $GALERA_CONFIG\$" "$1"; then
+            elif grep -q " $GALERA_CONFIG\$" "$1" && ! peer_tls_is_restart_deferred "$INCOMING/files$GALERA_CONFIG"; then
                 galera_require_safe_restart "Cannot restart MariaDB to apply $GALERA_CONFIG"
             fi
             return
@@ -147,7 +147,7 @@ mariadb_apply_config() {
         if ! galera_is_cluster_member; then
             stop_mariadb
             galera_bootstrap_or_join
-        elif file_changed $GALERA_CONFIG; then
+        elif file_changed $GALERA_CONFIG && ! peer_tls_is_restart_deferred $GALERA_CONFIG; then
             restart_mariadb
         elif galera_is_stuck_as_donor; then
             log "mariadb: this node is stuck as a donor and needs a restart"

@@ -4,7 +4,6 @@ set -eu
 
 . "$HERE/postgresql-ask.sh"
 . "$HERE/postgresql-account.sh"
-. "$HERE/postgresql-leave.sh"
 . "$HERE/postgresql-versions.sh"
 . "$HERE/postgresql-parameters.sh"
 . "$HERE/postgresql-extensions.sh"
@@ -19,7 +18,7 @@ PG_JOIN_SECONDS=700  # time limit to join the cluster, from the start of push.sh
 
 postgresql_packages() {
     local facts="$INCOMING/files$PG_SETTINGS_FILE"
-    printf '%s\n' postgresql patroni python3-etcd etcd-server etcd-client
+    printf '%s\n' postgresql patroni python3-etcd etcd-server etcd-client curl
     [ ! -e "$facts" ] || setting "$facts" EXTENSION_PACKAGES | xargs -r -n 1 | pg_adapt_package_names
 }
 
@@ -27,17 +26,24 @@ postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 
 # `patroni --validate-config` is unsuitable: it requires Patroni's ports to be free and etcd to be running.
 postgresql_validate_config() {
-    ! validate_has_staged_file "$PATRONI_CONFIG" ||
-        validate_with_command patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
+    ! validate_has_staged_file "$PATRONI_TEMPLATE" ||
+        validate_with_command patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_TEMPLATE"
     pg_validate_extensions
     pg_validate_parameters
 }
 
 postgresql_pre_install() {
     tls_refuse_skipped_rollout_step postgresql pg_is_active_member
-    if grep -qE " ($PATRONI_CONFIG|$PATRONI_UNIT|$PATRONI_WATCHDOG|$ETCD_UNIT)\$" "$INCOMING/changes" && pg_is_active_member; then
+    ! systemctl -q is-active etcd || peer_tls_defer_restart "$PG_SETTINGS_FILE" $ETCD_UNIT
+    if grep -qF "$(pg_files_requiring_restart "$INCOMING/files")" "$INCOMING/changes" && pg_is_active_member; then
         pg_require_healthy_peers "Cannot restart this database to apply the new files"
     fi
+}
+
+# pg_files_requiring_restart TREE: prints the files whose change restarts this node. TREE has their new versions.
+pg_files_requiring_restart() {
+    printf '%s\n' $PATRONI_UNIT $PATRONI_WATCHDOG
+    peer_tls_is_restart_deferred "$1$ETCD_UNIT" || echo $ETCD_UNIT
 }
 
 # Succeeds if other nodes may depend on this one, because it is in the etcd quorum or is the primary.
@@ -47,12 +53,14 @@ pg_is_active_member() {
 
 postgresql_apply_config() {
     elected_update_monitor_service
-    if ! is_managed_file "$PATRONI_CONFIG"; then
+    if ! is_managed_file $PATRONI_UNIT; then
         pg_roll_back_first_push
         return
     fi
     tls_install_certificates postgresql
-    if file_changed "$PATRONI_CONFIG" $PATRONI_UNIT $PATRONI_WATCHDOG $ETCD_UNIT; then
+    if file_changed "$PATRONI_TEMPLATE" || ! pg_config_is_current; then pg_reload_config; fi
+    # shellcheck disable=SC2046 # one word per path
+    if file_changed $(pg_files_requiring_restart ''); then
         # Debian's default cluster, 15/main, listens on the same port.
         systemctl -q disable --now postgresql
         systemctl stop 'postgresql@*'
@@ -72,9 +80,10 @@ postgresql_apply_config() {
     # The settings that are being rolled back may keep this node from starting.
     if [ -n "$ROLLING_BACK" ] && file_changed "$PG_PARAMETERS_FILE"; then pg_store_parameters; fi
     pg_wait_until_healthy
+    ! file_changed "$PATRONI_TEMPLATE" || pg_wait_for_config
     pg_apply_defaults
     rm -f "$PG_BOOTSTRAP_PERMIT"
-    tls_remove_if_disabled postgresql
+    etcd_stop_accepting_plain_members
     pg_remove_former_members
     pg_apply_settings
     # Secrets are pushed before files, while this node still has the old database.settings. Applying those would revert
@@ -96,7 +105,7 @@ pg_apply_defaults() {
 
 postgresql_pending_restart() { "$HERE/postgresql-defaults.sh" pending; }
 
-postgresql_prepare_databases() { [ "$BUNDLE" != files ] || ! is_managed_file "$PATRONI_CONFIG" || pg_create_extensions; }
+postgresql_prepare_databases() { [ "$BUNDLE" != files ] || ! is_managed_file $PATRONI_UNIT || pg_create_extensions; }
 
 # Stops the node so that the cluster no longer depends on it, but keeps its data.
 pg_roll_back_first_push() {
@@ -191,7 +200,7 @@ pg_settings_are_applied() {
 }
 
 postgresql_unapplied_files() {
-    is_managed_file "$PATRONI_CONFIG" || return 0
+    is_managed_file $PATRONI_UNIT || return 0
     if pg_is_stopped_for_upgrade; then
         # A node without data may be able to join by now.
         { [ -n "$(pg_id)" ] && etcd_is_voter "$(pg_fact NODE)"; } || echo "$PG_SETTINGS_FILE"
@@ -201,11 +210,11 @@ postgresql_unapplied_files() {
         echo "$PG_SETTINGS_FILE"
     fi
     elected_unapplied_files
-    pg_print_file_if_unapplied patroni "$PATRONI_CONFIG"
+    pg_config_is_current || echo "$PATRONI_TEMPLATE"
     # Patroni rewrites pg_hba.conf when it starts.
-    [ "$(pg_fact TLS)" != required ] || ! postgresql_tls_accepts_plaintext || echo "$PATRONI_CONFIG"
+    [ "$(pg_fact TLS)" != required ] || ! postgresql_tls_accepts_plaintext || echo $PATRONI_UNIT
     pg_print_file_if_unapplied patroni $PATRONI_UNIT
-    pg_print_file_if_unapplied etcd $ETCD_UNIT
+    peer_tls_is_restart_deferred $ETCD_UNIT || pg_print_file_if_unapplied etcd $ETCD_UNIT
 }
 
 # pg_print_file_if_unapplied UNIT FILE: prints FILE if it has changed since the daemon started.

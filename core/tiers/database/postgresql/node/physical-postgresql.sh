@@ -54,9 +54,8 @@ postgresql_physical_bootstrap() {
 # Deletes Patroni's keys in etcd, except its settings. The deleted keys describe the data before the restore, and would
 # prevent a promotion.
 clear_patroni_state() (
-    export ETCDCTL_API=2 ETCDCTL_ENDPOINTS="http://$NODE:2379"
-    keys=$(etcdctl --no-sync ls --quorum "/service/$(pg_fact CLUSTER)") || exit 1
-    for key in $keys; do [ "${key##*/}" = config ] || etcdctl --no-sync rm --recursive "$key" >/dev/null || exit 1; done
+    keys=$(run_etcdctl_v2 ls --quorum "/service/$(pg_fact CLUSTER)") || exit 1
+    for key in $keys; do [ "${key##*/}" = config ] || run_etcdctl_v2 rm --recursive "$key" >/dev/null || exit 1; done
 )
 
 # Waits without a time limit for as long as the node makes progress.

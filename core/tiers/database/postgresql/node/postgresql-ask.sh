@@ -5,11 +5,14 @@
 # shellcheck disable=SC2034 # the variables are used by the scripts that source this file
 set -eu
 
+. "$HERE/database-peer-tls.sh"
+
 PG_SETTINGS_FILE=/etc/ha-cluster/postgresql
 PG_DATA=/var/lib/postgresql/ha-cluster
 PG_BOOTSTRAP_PERMIT=$STATE/postgresql-may-found
 PG_UPGRADE_MARKER=$STATE/stopped-for-upgrade # keeps Patroni stopped; backup.sh reads it too
-PATRONI_CONFIG=/etc/patroni/config.yml
+PATRONI_TEMPLATE='/etc/ha-cluster/patroni.yml' # also read by files.ts
+PATRONI_CONFIG=/etc/patroni/config.yml          # see postgresql-config.sh
 ETCD_DATA=/var/lib/etcd/ha-cluster
 ETCD_IS_LEARNER='is still a learner' # printed by etcd_part; pg_wait_until_healthy then promotes the member
 PG_MAX_LAG_SECONDS=30 # a standby with more replay lag is unhealthy
@@ -17,10 +20,29 @@ PG_MAX_LAG_SECONDS=30 # a standby with more replay lag is unhealthy
 # the database owner has defined (CVE-2018-1058).
 PG_SAFE_SEARCH_PATH='-c search_path=pg_catalog,pg_temp'
 PG_TLS_FOLDER='/etc/patroni/ha-cluster-tls' # also read by files.ts
+ETCD_TLS_FOLDER='/run/etcd-tls'              # etcd's copy; also read by files.ts
+PG_TLS_STAGE_TAG=peer_tls                    # protocol token: the Patroni tag that has a node's stage, until it is "used"
 
-# With database.tls, the nodes identify each other by certificate. libpq ignores these files if they don't exist.
+postgresql_legacy_tls_stage() { echo none; }
+
+postgresql_peer_tls_stage() {
+    local status=0
+    curl -qs --noproxy '*' --max-time 5 "http://$1:2380/version" >/dev/null || status=$?
+    case $status in
+    0) "$HERE/ask.sh" http "$1" 8008 /patroni 5 2>/dev/null | sed -n "s/.*\"$PG_TLS_STAGE_TAG\": \"\([a-z]*\)\".*/\1\n/p" | grep . || echo legacy ;;
+    7 | 28) ;;      # refused, or timed out
+    *) echo used ;; # connected, but not to plain HTTP
+    esac
+}
+
+pg_tls_stage() { peer_tls_stage postgresql "$PG_SETTINGS_FILE"; }
+
+# Earlier releases already required certificates for replication, from `database.tls: used` on.
+pg_requires_peer_certificates() { [ "$(pg_tls_stage)" != none ] || grep -qsxE 'TLS=(used|required)' "$PG_SETTINGS_FILE"; }
+
+# The nodes identify each other by certificate. libpq ignores these files if they don't exist.
 export PGSSLROOTCERT=$PG_TLS_FOLDER/ca.pem PGSSLCERT=$PG_TLS_FOLDER/node.pem PGSSLKEY=$PG_TLS_FOLDER/node.pem
-! grep -qsxE 'TLS=(used|required)' $PG_SETTINGS_FILE || export PGSSLMODE=verify-ca
+! pg_requires_peer_certificates || export PGSSLMODE=verify-ca
 
 pg_fact() { setting "$PG_SETTINGS_FILE" "$1"; }
 
@@ -76,20 +98,59 @@ patroni_find_node() {
 
 run_patronictl() { timeout -k 2 60 patronictl --config-file $PATRONI_CONFIG "$@" </dev/null; }
 
+etcd_own_scheme() { if [ "$(pg_tls_stage)" = used ]; then echo https; else echo http; fi; }
+
+# etcd_scheme ADDRESS: members differ only while the cluster moves to TLS; see database-peer-tls.sh.
+etcd_scheme() {
+    if [ ! -e "$PEER_TLS_STAGE_FILE" ] || [ "$1" = "$(pg_fact NODE)" ] || [ "$(pg_tls_stage)" = none ]; then
+        etcd_own_scheme
+    elif "$HERE/ask.sh" http "$1" 2380 /version 2 >/dev/null 2>&1; then
+        echo http
+    else
+        echo https
+    fi
+}
+
+# etcd_stop_accepting_plain_members: ends the move to TLS on this server, once all members have finished it.
+etcd_stop_accepting_plain_members() {
+    local member
+    [ -e "$PEER_TLS_STAGE_FILE" ] && [ "$(pg_tls_stage)" = used ] || return 0
+    for member in $(pg_fact NODES) $(pg_fact WITNESS); do
+        [ "$member" = "$(pg_fact NODE)" ] || [ "$(postgresql_peer_tls_stage "$member")" = used ] || return 0
+    done
+    rm "$PEER_TLS_STAGE_FILE"
+}
+
+# etcd_get ADDRESS PORT PATH SECONDS: prints the body of the response, and returns 1 unless it is a success.
+etcd_get() {
+    if [ "$(etcd_scheme "$1")" = http ]; then
+        "$HERE/ask.sh" http "$@" 2>/dev/null
+    else
+        curl -qfs --noproxy '*' --max-time "$4" --cacert $PGSSLROOTCERT --cert $PGSSLCERT "https://$1:$2$3" || return 1
+    fi
+}
+
 # run_etcdctl ADDRESS ARGUMENT…: runs etcdctl against the member at ADDRESS.
 run_etcdctl() {
     local endpoint
-    endpoint=http://$1:2379
+    endpoint=$(etcd_scheme "$1")://$1:2379
     shift
+    case $endpoint in https:*) set -- --cacert $PGSSLROOTCERT --cert $PGSSLCERT --key $PGSSLKEY "$@" ;; esac
     ETCDCTL_API=3 etcdctl --endpoints "$endpoint" --dial-timeout 2s --command-timeout 3s "$@"
 }
 
+# run_etcdctl_v2 ARGUMENT…: runs etcdctl against this node's member, with the API that has Patroni's keys.
+run_etcdctl_v2() {
+    [ "$(etcd_own_scheme)" = http ] || set -- --ca-file $PGSSLROOTCERT --cert-file $PGSSLCERT --key-file $PGSSLKEY "$@"
+    ETCDCTL_API=2 etcdctl --no-sync --endpoints "$(etcd_own_scheme)://$(pg_fact NODE):2379" "$@"
+}
+
 # etcd_has_quorum ADDRESS: succeeds if that member can currently reach a quorum.
-etcd_has_quorum() { "$HERE/ask.sh" http "$1" 2379 /health 2 >/dev/null 2>&1; }
+etcd_has_quorum() { etcd_get "$1" 2379 /health 2 >/dev/null; }
 
 # etcd_read_key ADDRESS KEY: prints the value of one of Patroni's keys, which are stored through etcd's v2 API.
 etcd_read_key() {
-    "$HERE/ask.sh" http "$1" 2379 "/v2/keys/service/$(pg_fact CLUSTER)/$2?quorum=true" 3 2>/dev/null |
+    etcd_get "$1" 2379 "/v2/keys/service/$(pg_fact CLUSTER)/$2?quorum=true" 3 |
         sed -n 's/.*"value":"\(.*\)","modifiedIndex".*/\1/p'
 }
 
@@ -110,7 +171,7 @@ pg_settings_lacking() {
 etcd_members() {
     local members
     members=$(run_etcdctl "$1" member list 2>/dev/null) || return 1
-    printf '%s\n' "$members" | awk -F ', ' '{ gsub(/^http:\/\/|:2380$/, "", $4); print $1, $4, $6 }'
+    printf '%s\n' "$members" | awk -F ', ' '{ gsub(/^https?:\/\/|:2380$/, "", $4); print $1, $4, $6 }'
 }
 
 pg_is_stopped_for_upgrade() { [ -e "$PG_UPGRADE_MARKER" ]; }
@@ -119,7 +180,7 @@ pg_is_stopped_for_upgrade() { [ -e "$PG_UPGRADE_MARKER" ]; }
 # PostgreSQL is stopped on one of the two.
 pg_runs_other_release() {
     local version
-    version=$("$HERE/ask.sh" http "$1" 2379 /version 2 2>/dev/null | sed -n 's/.*"etcdserver":"\([0-9]*\.[0-9]*\)\..*/\1/p')
+    version=$(etcd_get "$1" 2379 /version 2 | sed -n 's/.*"etcdserver":"\([0-9]*\.[0-9]*\)\..*/\1/p')
     [ -n "$version" ] && ! etcd --version | grep -F "etcd Version: $version." >/dev/null
 }
 

@@ -6,8 +6,7 @@ trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
-. "$HERE/postgresql-ask.sh"
-. "$HERE/postgresql-tls.sh"
+. "$HERE/roles.sh"
 
 # Sessions outlive a reload, so the old key could still be in use. Standbys reconnect at once.
 end_sessions_with_old_certificate() {
@@ -17,6 +16,11 @@ end_sessions_with_old_certificate() {
 
 lock_server
 tls_receive_override postgresql
+if tls_is_witness; then
+    witness_leave_service
+    witness_start
+    exit
+fi
 tls_install_certificates postgresql
 [ -e "$(tls_override_path postgresql)" ] || ! systemctl -q is-active patroni || wait_for 30 end_sessions_with_old_certificate ||
     fail "PostgreSQL does not answer with the new certificates. See journalctl -u patroni on $(uname -n), then run pulumi up again."

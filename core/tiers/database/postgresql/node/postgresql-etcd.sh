@@ -10,6 +10,7 @@ set -eu
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"
+. "$HERE/postgresql-tls.sh"
 
 JOIN_ENV_FILE=/run/etcd-joining # the EnvironmentFile of etcd.service
 
@@ -25,10 +26,27 @@ find_etcd_quorum_peer() {
     return 1
 }
 
+install_etcd_certificates() {
+    has_peer_tls_files "$PG_SETTINGS_FILE" || return 0
+    # On a database server, the push has installed them.
+    ! tls_is_witness || tls_install_certificates postgresql
+    install -d -m 0750 -g etcd "$ETCD_TLS_FOLDER"
+    install -m 0640 -g etcd "$PG_TLS_FOLDER/ca.pem" "$PG_TLS_FOLDER/node.pem" "$ETCD_TLS_FOLDER"
+}
+
+# The URL changes once, when the cluster moves to TLS.
+update_peer_url() {
+    [ ! -e "$PEER_TLS_STAGE_FILE" ] || run_etcdctl "$QUORUM_PEER" member list | grep -F ", $PEER_URL," >/dev/null ||
+        run_etcdctl "$QUORUM_PEER" member update "${OWN_MEMBERSHIP% *}" --peer-urls "$PEER_URL"
+}
+
 join_cluster() {
-    : >$JOIN_ENV_FILE
+    install_etcd_certificates
+    rm -f "$DEFERRED_RESTART_FILE"
+    echo "URL_SCHEME=$(etcd_own_scheme)" >$JOIN_ENV_FILE
     if find_etcd_quorum_peer; then
-        if [ -z "$OWN_MEMBERSHIP" ] || [ ! -d $ETCD_DATA/member/wal ]; then join_as_learner; fi
+        if [ -z "$OWN_MEMBERSHIP" ] || [ ! -d $ETCD_DATA/member/wal ]; then join_as_learner; else update_peer_url; fi
+        etcd_stop_accepting_plain_members
     elif [ ! -d $ETCD_DATA/member/wal ] && [ ! -e "$PG_BOOTSTRAP_PERMIT" ]; then
         fail "Cannot join etcd: this server is not a member, and no other database server has a quorum to add it. Start the other servers, or see \"Two servers are lost\" in docs/postgresql.md."
     elif [ "$NODE" = "$(pg_fact WITNESS)" ]; then
@@ -42,7 +60,7 @@ join_cluster() {
 is_listed_by_peer() {
     local peer
     for peer in $(pg_peers); do
-        ! "$HERE/ask.sh" http "$peer" 2380 /members 2 2>/dev/null | grep -qF "//$NODE:" || return 0
+        ! etcd_get "$peer" 2380 /members 2 | grep -qF "//$NODE:" || return 0
     done
     return 1
 }
@@ -54,8 +72,8 @@ join_as_learner() {
         fail "Cannot join: the local data ($local_id) belongs to a different PostgreSQL cluster than $QUORUM_PEER (${cluster_id:-unknown identifier}). The data was not changed. See \"Troubleshooting\" in docs/postgresql.md."
     rm -rf $ETCD_DATA
     [ -z "$OWN_MEMBERSHIP" ] || run_etcdctl "$QUORUM_PEER" member remove "${OWN_MEMBERSHIP% *}"
-    added=$(run_etcdctl "$QUORUM_PEER" member add "$(pg_fact NAME)" --learner --peer-urls "http://$NODE:2380")
-    printf '%s\n' "$added" | grep '^ETCD_INITIAL_CLUSTER' >$JOIN_ENV_FILE
+    added=$(run_etcdctl "$QUORUM_PEER" member add "$(pg_fact NAME)" --learner --peer-urls "$PEER_URL")
+    printf '%s\n' "$added" | grep '^ETCD_INITIAL_CLUSTER' >>$JOIN_ENV_FILE
 }
 
 # promote_learner: makes this node a voting member. etcd refuses until the learner has caught up.
@@ -63,12 +81,13 @@ promote_learner() {
     if find_etcd_quorum_peer; then
         [ "${OWN_MEMBERSHIP#* }" != true ] || run_etcdctl "$QUORUM_PEER" member promote "${OWN_MEMBERSHIP% *}" >/dev/null 2>&1
     else
-        [ ! -s $JOIN_ENV_FILE ]
+        [ -z "$(setting $JOIN_ENV_FILE ETCD_INITIAL_CLUSTER)" ]
     fi
 }
 
 PG_SETTINGS_FILE=${2:-$PG_SETTINGS_FILE}
 NODE=$(pg_fact NODE)
+PEER_URL=$(etcd_own_scheme)://$NODE:2380
 case ${1-} in
 join) join_cluster ;;
 vote) wait_for 60 promote_learner || fail "This etcd learner did not catch up with the cluster within 60 s. Check journalctl -u etcd." ;;

@@ -117,8 +117,8 @@ pg_apply_parameters() {
     fi
     pg_store_parameters
     # Even if etcd already had the new values, a restart may be pending. The exception is a push that also writes
-    # Patroni's configuration file, as on a new node, which must not restart the other nodes.
-    [ -n "${PG_CHANGED_PARAMETERS-}" ] || { file_changed $PG_PARAMETERS_FILE && ! file_changed "$PATRONI_CONFIG"; } || return 0
+    # Patroni's unit, as on a new node, which must not restart the other nodes.
+    [ -n "${PG_CHANGED_PARAMETERS-}" ] || { file_changed $PG_PARAMETERS_FILE && ! file_changed "$PATRONI_UNIT"; } || return 0
     for member in $(pg_joined_nodes); do
         wait_for 60 has_loaded_parameters "$member" || fail "Patroni on $member did not load database.settings. Repair that node, then run pulumi up again."
     done

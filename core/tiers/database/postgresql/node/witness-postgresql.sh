@@ -4,17 +4,19 @@
 # shellcheck disable=SC2034 # postgresql-ask.sh uses PG_SETTINGS_FILE
 set -eu
 
-postgresql_witness_packages() { printf '%s\n' etcd-server etcd-client; }
+postgresql_witness_packages() { printf '%s\n' etcd-server etcd-client curl; }
 
 postgresql_witness_membership_problem() {
     local state
-    state=$(etcd_part "$(setting "$1" NODE)")
+    PG_SETTINGS_FILE=$1
+    state=$(etcd_part "$(pg_fact NODE)")
     [ "$state" = votes ] || echo "etcd $state"
 }
 
 postgresql_witness_check_removable() {
     local peer
-    for peer in $(setting "$1" NODES); do etcd_require_voter "$peer" "Cannot stop this witness"; done
+    PG_SETTINGS_FILE=$1
+    for peer in $(pg_peers); do etcd_require_voter "$peer" "Cannot stop this witness"; done
 }
 
 # A stopped witness that stayed in etcd would count as a failed member, and neither database could then be stopped.

@@ -13,7 +13,7 @@ import { ROLES } from "../../../../../core/plan/servers";
 import { renderDatabaseTlsFiles } from "../../../../../core/tiers/database/render/tls";
 import { DerivedSecrets } from "../../../../../core/secrets/derive";
 import { galera } from "../../../../../core/tiers/database/galera/galera";
-import { DATABASE_TLS_LEVELS } from "../../../../../core/tiers/database/tls";
+import { DATABASE_TLS_LEVELS, PEER_TLS_FILE } from "../../../../../core/tiers/database/tls";
 import { findChangeProblems, testRefusedChange } from "../../../../support/changes";
 import { scaledRunCount, fc } from "../../../../support/randomCases";
 import { temporaryFolder } from "../../../../support/folder";
@@ -93,22 +93,21 @@ describe("database.tls", () => {
     /two runs/,
   );
 
-  test("PostgreSQL's witness gets no key and doesn't hold up the next step, and a rotation restarts no database", () => {
+  test("on PostgreSQL, the witness doesn't hold up the next step, and a rotation restarts no database", () => {
     const datacenters = { dc1: {}, dc2: {}, dc3: { witness: true } };
     const stackAt = (tls: string, rest: RawStack = {}) =>
       dualStack({ database: { engine: "postgresql", tls }, datacenters, ...rest });
     assert.deepEqual(findChangeProblems({ before: stackAt("used"), now: stackAt("required") }), []);
     assert.equal(findChangeProblems({ before: stackAt("offered"), now: stackAt("required") }).length, 1);
     const plan = createPlan(specOf(stackAt("used")));
-    assert.deepEqual(renderDatabaseTlsFiles(plan, "witness", DERIVED), []);
     const [standing, planned] = [parseDeployedState(stateOf(plan)), createPlan(specOf(stackAt("used", password)))];
     const bundles = renderConfigTextByServer(planned, SAMPLES);
     const summary = summarizeDiff(computeClusterChange(planned, standing), standing, bundles).join();
     assert.match(summary, /accept password versions/);
-    assert.doesNotMatch(summary, /(database|witness) restarts/);
+    assert.doesNotMatch(summary, /database restarts/);
   });
 
-  test("the preview reports that a password rotation restarts the databases if TLS is enabled", () => {
+  test("the preview reports that a password rotation restarts Galera's nodes", () => {
     for (const [index, step] of DATABASE_TLS_LEVELS.entries()) {
       const [standing, planned] = [
         parseDeployedState(stateOf(PLANS[index]!)),
@@ -119,7 +118,7 @@ describe("database.tls", () => {
         standing,
         renderConfigTextByServer(planned, SAMPLES),
       );
-      assert.equal(told.filter((line) => /new TLS certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
+      assert.equal(told.filter((line) => /new TLS certificates.*restarts/.test(line)).length, 3);
     }
   });
 
@@ -169,12 +168,12 @@ describe("database.tls", () => {
     const having = (id: string, line: RegExp): string =>
       DATABASE_TLS_LEVELS.filter((_, step) => line.test(all[step]![id]!)).join();
     assert.deepEqual(all[0], renderConfigTextByServer(createPlan(specOf(dualStack())), SAMPLES));
-    assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
-    assert.equal(having("db-dc1", /socket.dynamic/), "offered");
+    const always = DATABASE_TLS_LEVELS.join();
+    assert.equal(having("db-dc1", /= mariabackup[^]*socket.ssl=yes[^]*^encrypt = 4/m), always);
+    assert.equal(having("db-dc1", /^ssl-cert/m), "offered,used,required");
     // The node's peers are the two other addresses.
     const withoutOwn = /gcomm:\/\/([\d.]+),([\d.]+)\nwsrep_node_address = (?!\1$|\2$)/m;
-    assert.equal(having("db-dc1", withoutOwn), "offered");
-    assert.equal(having("db-dc1", /= mariabackup/), "used,required");
+    assert.equal(having("db-dc1", withoutOwn), always);
     assert.equal(having("app-dc1-1", /^DATABASE_CA_FILE=/m), "used,required");
     assert.equal(having("db-dc1", /secure_transport = 0/), "used");
     assert.equal(having("db-dc1", /secure_transport = 1/), "required");
@@ -188,7 +187,32 @@ describe("database.tls", () => {
           ({ mode, text }) => `${role} ${mode} ${text.split("BEGIN PRIVATE").length - 1}`,
         ),
       );
-    assert.deepEqual([given(0), given(1)], [[], ["database 0600 1", "witness 0600 1", "app-server 0644 0"]]);
+    const members = ["database 0600 1", "witness 0600 1"];
+    assert.deepEqual([given(0), given(1)], [members, [...members, "app-server 0644 0"]]);
+  });
+
+  /** Makes the state that of a release whose databases had no certificates by default. */
+  const withoutPeerTls = (all: StateResource[]) =>
+    JSON.parse(
+      JSON.stringify(all).replaceAll(PEER_TLS_FILE.path, "/etc/ha-cluster/other").replaceAll("socket.ssl", "other"),
+    ) as StateResource[];
+
+  test("a rotation during that upgrade sends the old certificates to no server that never had them", () => {
+    const planned = createPlan(specOf(dualStack(password)));
+    const listServers = (state: string) =>
+      computeClusterChange(planned, parseDeployedState(JSON.parse(state) as StateResource[])).password!
+        .serversWithCertificates;
+    const state = JSON.stringify(stateOf(PLANS[0]!));
+    assert.deepEqual(listServers(state).toSorted(), ["db-dc1", "db-dc2", "db-dc3"]);
+    assert.deepEqual(listServers(state.replaceAll("CERTIFICATES=", "OTHER=")), []);
+  });
+
+  test("the preview of an upgrade from that release reports no restart, and names `patch`", () => {
+    const standing = parseDeployedState(withoutPeerTls(stateOf(PLANS[0]!)));
+    const bundles = renderConfigTextByServer(PLANS[0]!, SAMPLES);
+    const summary = summarizeDiff(computeClusterChange(PLANS[0]!, standing), standing, bundles).join();
+    assert.match(summary, /60-ha-cluster\.cnf.*nothing stops.*ha-cluster patch/);
+    assert.doesNotMatch(summary, /database restarts/);
   });
 });
 

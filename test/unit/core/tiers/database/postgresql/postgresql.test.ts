@@ -53,9 +53,8 @@ describe("PostgreSQL", () => {
     assert.equal(renderBundleFor(stack({ watchdog: false }), "db-dc1"), renderBundleFor(stack(), "db-dc1"));
     const now = renderBundleFor(stack({ watchdog: true }), "db-dc1");
     assert.match(now, /^watchdog:\n {2}mode: automatic\n/m);
-    assert.deepEqual(changedFiles(renderBundleFor(stack(), "db-dc1"), now).map(postgresql.needsRestartForFile), [
-      true,
-      true,
+    assert.deepEqual(changedFiles(renderBundleFor(stack(), "db-dc1"), now).filter(postgresql.needsRestartForFile), [
+      "/etc/systemd/system/patroni.service.d/watchdog.conf",
     ]);
   });
 

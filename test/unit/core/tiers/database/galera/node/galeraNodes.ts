@@ -8,7 +8,7 @@ import { type Folder, temporaryFolder } from "../../../../../../support/folder";
 
 const { scripts } = readNodeFiles();
 /** Each test writes these for every node, so the other server scripts are left out. */
-const NEEDED_SCRIPTS = Object.keys(scripts).filter((name) => /^(galera|common\.sh)/.test(name));
+const NEEDED_SCRIPTS = Object.keys(scripts).filter((name) => /^(galera|common\.sh|database-peer-tls)/.test(name));
 export const UUID = "0e13acfc-e9be-11f1-9353-2bf8c9fdfd60";
 export const NODES = ["198.51.100.21", "198.51.100.22", "198.51.100.23"] as const;
 type Address = (typeof NODES)[number] | "198.51.100.24" | "198.51.100.25";

@@ -1,3 +1,0 @@
-import { testGaleraUpgrade } from "./testGaleraUpgrade";
-
-testGaleraUpgrade("used");

@@ -1,0 +1,4 @@
+import { WITH_WITNESS } from "../../support/specs";
+import { testMoveToTls } from "./testMoveToTls";
+
+testMoveToTls("galera", "debian-12", WITH_WITNESS);

@@ -1,0 +1,3 @@
+import { testMoveToTls } from "./testMoveToTls";
+
+testMoveToTls("galera", "debian-13");

@@ -1,0 +1,3 @@
+import { testMoveToTls } from "./testMoveToTls";
+
+testMoveToTls("postgresql", "debian-13");
