@@ -1,10 +1,6 @@
 import { type BackupSnapshot, getBackupStoreName, formatUtc } from "../../operations/backup/list";
 import { parseRecoveryTime } from "../../operations/backup/parseRecoveryTime";
-import {
-  scopeNodesToDatabase,
-  runBackupCommand,
-  requireNodeWithRole,
-} from "../../operations/backup/nodes";
+import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy";
 import type { RecoveryTarget } from "../../operations/backup/pointInTime";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../operations/backup/restore";

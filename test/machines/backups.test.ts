@@ -23,7 +23,9 @@ registerBasicBackupTests(() => backupSite);
 test("between an upgrade and `patch`, backups continue without mariadb-backup and without a binary log", async () => {
   const node = requireNodeWithRole("taker", await backupSite.nodes());
   const server = backupSite.machine(node);
-  await server.output("printf 'METHOD=physical\\nLOG_DAYS=7\\n' >>/etc/ha-cluster/backup && mv /usr/bin/mariadb-backup /root");
+  await server.output(
+    "printf 'METHOD=physical\\nLOG_DAYS=7\\n' >>/etc/ha-cluster/backup && mv /usr/bin/mariadb-backup /root",
+  );
   const output = await runBackupCommand(node, "now").finally(() => server.output("mv /root/mariadb-backup /usr/bin"));
   assert.match(output, /: taken on .* of SQL of app/);
   assert.match(await runBackupCommand(node, "look"), /^newest [1-9]/m);
@@ -32,11 +34,15 @@ test("between an upgrade and `patch`, backups continue without mariadb-backup an
 });
 
 test("by default, a dropped table is restored to the second before, with exact FLOAT values", async () => {
+  const findServer = async (role: "writer" | "taker") =>
+    backupSite.machine(requireNodeWithRole(role, await backupSite.nodes()));
+  const [writer, backupNode] = [await findServer("writer"), await findServer("taker")];
+  // Only the backup node restarts for the binary log. The long tests cover a full rollout.
   backupSite.configureUsers(["blog"], { author: { writes: ["blog"] } });
+  assertDone(await backupSite.push([backupSite.cluster.servers.indexOf(writer)]));
   await backupSite.configureDefaultBackup();
   backupSite.cluster.otherKeys = { ...backupSite.cluster.otherKeys, stores: { redis: {} } };
-  const backupNode = backupSite.machine(requireNodeWithRole("taker", await backupSite.nodes()));
-  assertDone(await backupSite.push());
+  assertDone(await backupSite.push([backupSite.cluster.servers.indexOf(backupNode)]));
   assert.equal(await backupNode.output("systemctl is-active ha-cluster-restic-proxy.socket"), "active");
   await backupSite.waitUntilServing();
   assert.equal(await backupSite.runScheduledBackups(), "");

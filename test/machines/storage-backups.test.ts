@@ -37,10 +37,14 @@ let proxy: Machine;
 let id: string;
 let original: string;
 
-const runRestic = (args: string) => proxy.output(`RESTIC_PASSWORD='${SECRETS.password}' restic -q --no-cache -r /mnt ${args}`);
+const runRestic = (args: string) =>
+  proxy.output(`RESTIC_PASSWORD='${SECRETS.password}' restic -q --no-cache -r /mnt ${args}`);
 /** Sends a request to the backup proxy with the storage server's own key. */
 const askProxy = (request: string, input = "") =>
-  server.run(`. /opt/ha-cluster/common.sh; . /opt/ha-cluster/backup-repository.sh; repository_run_restic 60 '${request}'`, input);
+  server.run(
+    `. /opt/ha-cluster/common.sh; . /opt/ha-cluster/backup-repository.sh; repository_run_restic 60 '${request}'`,
+    input,
+  );
 const runAsApp = async (script: string) =>
   assert.equal((await server.run(`cd ${EXPORT} && runuser -u www-data -- sh -e`, script)).text, "");
 const mountEmptyVolume = (size = "32m") =>
@@ -155,7 +159,8 @@ test("a restore gives identical files, keeps mounted folders and concurrent uplo
 test("a storage server cannot list, read, forge or remove a database backup", async () => {
   const tags = "ha-cluster,why=schedule,engine=galera,data=db";
   await runRestic(`backup --stdin --stdin-filename physical --tag ${tags} </etc/passwd`);
-  const listAll = async () => JSON.parse(await runRestic("snapshots --json")) as { short_id: string; paths: string[] }[];
+  const listAll = async () =>
+    JSON.parse(await runRestic("snapshots --json")) as { short_id: string; paths: string[] }[];
   const before = await listAll();
   const secret = before.find(({ paths }) => paths.includes("/physical"))!.short_id;
   const listed = (await askProxy("--no-lock snapshots --json --tag ha-cluster")).stdout;
@@ -182,7 +187,8 @@ test("a storage server cannot list, read, forge or remove a database backup", as
 
 test("backups go through another database server if the first is down", async () => {
   const [, first, second] = PLAN.database!.nodes.map(({ address }) => address);
-  const move = (from: string, to: string) => proxy.output(`ip addr del ${from}/26 dev eth0 && ip addr add ${to}/26 dev eth0`);
+  const move = (from: string, to: string) =>
+    proxy.output(`ip addr del ${from}/26 dev eth0 && ip addr add ${to}/26 dev eth0`);
   await move(first!, second!);
   const listed = await server.run(`${SCRIPT} list`).finally(() => move(second!, first!));
   await server.output("ip neighbor flush all");

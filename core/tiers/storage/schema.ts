@@ -107,8 +107,5 @@ export const STORAGE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
   "storage.image": IMAGE_CHANGE_EFFECT,
   "storage.volumeType": VOLUME_SETTING_EFFECT,
   "storage.volumeZone": VOLUME_SETTING_EFFECT,
-  "storage.backup": defineStackKeyEffect(
-    "reload",
-    "Turning backups off does not delete existing backups",
-  ),
+  "storage.backup": defineStackKeyEffect("reload", "Turning backups off does not delete existing backups"),
 };

@@ -68,7 +68,12 @@ function mergeTestRestoreRecords(inspectedServers: readonly InspectedServer[]): 
     const known = merged.get(record.name) ?? record;
     const succeededAt = Math.max(record.succeededAt, known.succeededAt);
     const { readAt, missingMib } = record.readAt > known.readAt ? record : known;
-    merged.set(record.name, { ...(record.failedAt > known.failedAt ? record : known), succeededAt, readAt, missingMib });
+    merged.set(record.name, {
+      ...(record.failedAt > known.failedAt ? record : known),
+      succeededAt,
+      readAt,
+      missingMib,
+    });
   }
   return [...merged.values()];
 }

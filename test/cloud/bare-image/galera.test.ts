@@ -21,9 +21,9 @@ let stack: Stack;
 before(async () => {
   const file = stackFile()
     .set("appServers.app", { runtime: "php", uses: ["redis"] })
-    .set("stores", { redis: { backup: true } })
+    .set("stores", { redis: {} })
     .set("monitoring", { alerts: { email: receivers.settings.email } });
-  stack = await openBareStack(file, { method: "physical", logDays: 1 });
+  stack = await openBareStack(file);
 });
 after(() => receivers.stop());
 

@@ -46,7 +46,11 @@ describe(`moving PostgreSQL and Redis, built by ${RELEASE}, to Debian 13`, () =>
       .set("database", { engine: "postgresql" })
       .set("stores", { redis: { backup: true } })
       .set("appServers.app.uses", ["redis"]);
-    file.set("backup", { ...(await prepareBackups(await openTestStack(file, folder, checkout))), logDays: 1 });
+    file.set("backup", {
+      ...(await prepareBackups(await openTestStack(file, folder, checkout))),
+      method: "dump",
+      logDays: 1,
+    });
     await (await openTestStack(file, folder, checkout)).up();
     await query("CREATE TABLE kept AS SELECT id, md5(id::text), now() FROM generate_series(1, 50000) id; SELECT 1");
     await callRedis('store.hset("kept", mapping={n: n * n for n in range(5000)})');

@@ -81,7 +81,7 @@ before(async () => {
   cpSync(join(ROOT, "core/tiers/app/python/sample"), release, { recursive: true });
   const file = stackFile()
     .set("appServers.app.release", release)
-    .set("backup", backupHost.keys)
+    .set("backup", { ...backupHost.keys, logDays: 0 })
     .set("appServers.app.jobs", { tick: { schedule: "* * * * *", command: "test ! -e /srv/fail" } })
     .set("monitoring", { from: [backupHost.keys.host], alerts: { email } });
   stack = await openTestStack(file, folder.path);

@@ -36,7 +36,6 @@ describe("operations on the shared storage", () => {
     const { keys, privateKey } = await createBackupHost();
     const file = stackWithStorage()
       .set("backup", keys)
-      .set("storage.backup", true)
       .set("storage.size", 2)
       .set("secretVersions", { databasePassword: 2 });
     stack = await openTestStack(file, folder.path);

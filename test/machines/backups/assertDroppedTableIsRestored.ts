@@ -7,9 +7,12 @@ import type { BackupSite } from "./backupSite";
 export async function assertDroppedTableIsRestored(site: BackupSite): Promise<void> {
   const { engine } = site.cluster;
   const query = (sql: string) => site.queryAs("author", "blog", sql);
-  const readLevels = () => query(`SELECT CAST(level AS ${engine === "galera" ? "DOUBLE" : "FLOAT8"}) FROM gauges ORDER BY id`);
+  const readLevels = () =>
+    query(`SELECT CAST(level AS ${engine === "galera" ? "DOUBLE" : "FLOAT8"}) FROM gauges ORDER BY id`);
   assert.equal(
-    await query("CREATE TABLE gauges (id INT PRIMARY KEY, level FLOAT4); INSERT INTO gauges VALUES (1, 1234567), (2, 0.1)"),
+    await query(
+      "CREATE TABLE gauges (id INT PRIMARY KEY, level FLOAT4); INSERT INTO gauges VALUES (1, 1234567), (2, 0.1)",
+    ),
     "",
   );
   const time = await waitForNextSecond();

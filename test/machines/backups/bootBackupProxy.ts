@@ -5,7 +5,10 @@ import type { Machine } from "../harness/machine";
 import { assertDone } from "../harness/databases";
 import type { Site } from "../harness/site";
 
-export async function installFiles(machine: Machine, files: readonly Record<"path" | "mode" | "text", string>[]): Promise<void> {
+export async function installFiles(
+  machine: Machine,
+  files: readonly Record<"path" | "mode" | "text", string>[],
+): Promise<void> {
   for (const { path, mode, text } of files)
     assertDone(await machine.run(`install -D -m ${mode} /dev/null ${path} && cat >${path}`, text));
 }

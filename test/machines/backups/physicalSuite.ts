@@ -50,7 +50,9 @@ export function registerPhysicalBackupSuite(engine: string): void {
       run: (args: string) => node.run(args).finally(() => afterStep?.(args)),
     }));
     const source = await select(nodes, { ...selection, allDatabases: true });
-    await restorePhysicalBackup({ ...nodes, reachable }, source, settings).finally(() => backupSite.waitForRunningBackups());
+    await restorePhysicalBackup({ ...nodes, reachable }, source, settings).finally(() =>
+      backupSite.waitForRunningBackups(),
+    );
     await backupSite.waitUntilServing();
   }
 
@@ -89,7 +91,7 @@ export function registerPhysicalBackupSuite(engine: string): void {
     );
     id = snapshots[0]!.id;
     assert.match(await runOnBackupNode("look"), /^newest [1-9]\d+\nnewest-blog [1-9]\d+\nlog [1-9]/m);
-    assert.match(await runOnBackupNode("look"), /^test-days 7\ntested [1-9]/m);
+    assert.match(await runOnBackupNode("look"), /^tested [1-9]/m);
     assert.match(await runOnBackupNode(`check ${id}`), /the data files are intact/);
   });
 

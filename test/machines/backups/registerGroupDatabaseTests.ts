@@ -194,7 +194,7 @@ export function registerGroupDatabaseTests(engine: string): void {
 
     const nodes = await databases.nodes();
     const { id } = (await databases.snapshots()).findLast(({ isPhysical }) => isPhysical)!;
-    const source = await selectRestoreSource(nodes, engine, { from: id }, () => undefined);
+    const source = await selectRestoreSource(nodes, engine, { from: id, allDatabases: true }, () => undefined);
     const settings = { skipTestRestore: false, discard: false, log: () => undefined };
     await restorePhysicalBackup(nodes, source, { ...settings, signal: new AbortController().signal });
     await databases.waitForRunningBackups();

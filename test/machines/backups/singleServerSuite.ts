@@ -87,14 +87,21 @@ export function registerSingleServerBackupTests(engine: string): void {
   });
 
   if (engine === "galera")
-    test("a backup on the writer never desyncs it, so the load balancers keep its clients", async () => {
-      const countDesyncs = () => onServer("journalctl -u mariadb | grep -ci 'DONOR/DESYNCED' || :");
-      const before = await countDesyncs();
-      await onServer("mariadb -e \"SET GLOBAL wsrep_mode = ''; BACKUP STAGE START; BACKUP STAGE BLOCK_DDL; BACKUP STAGE END\"");
-      const afterPlainLock = await countDesyncs();
-      assert.notEqual(afterPlainLock, before);
-      await runBackupScript("now");
-      assert.equal(await countDesyncs(), afterPlainLock);
+    test("the writer keeps passing the load balancers' check while its own backup desyncs it", async () => {
+      const check = `/opt/ha-cluster/ask.sh http ${target.cluster.address(0)} 9200 /synced 3 >/run/answer 2>&1`;
+      const checkWhileLocked = `mariadb <<'SQL'
+BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT; DO SLEEP(2);
+system ${check}
+SQL`;
+      assert.match(await onServer(`${checkWhileLocked}\ncat /run/answer`), /not synced: Donor/);
+      await target.waitUntilServing();
+      const wrapper = "/usr/local/bin/mariadb-backup";
+      await target.cluster.servers[0]!.run(
+        `install /dev/stdin ${wrapper}`,
+        `#!/bin/sh\n${checkWhileLocked}\nexec /usr/bin/mariadb-backup "$@"\n`,
+      );
+      await runBackupScript("now").finally(() => onServer(`rm ${wrapper}`));
+      assert.match(await onServer("cat /run/answer"), /^synced$/m);
     });
 
   test("--at latest includes a write from the second of the last upload", async () => {

@@ -31,11 +31,20 @@ export function registerTestRestoreTests(site: () => BackupSite): void {
     }
   });
 
+  test("tests count as scheduled only after a backup has been due with the current settings", async () => {
+    const node = await findBackupNode();
+    assert.doesNotMatch(await runBackupCommand(node, "look"), /^test-days/m);
+    await site().machine(node).output("touch -d '-27 hours' /etc/ha-cluster/backup");
+    assert.match(await runBackupCommand(node, "look"), /^test-days 7$/m);
+  });
+
   test("a scheduled test only reads the backup if the disk has no room for a copy", async () => {
     const server = site().machine(await findBackupNode());
     const reserveFile = "/run/ha-cluster-reserve/reserve-mib";
     // The mount keeps the reserve's watcher from rewriting the file.
-    await server.output(`df -BM --output=avail /var/lib | tr -cd 0-9 >/run/reserve && mount --bind /run/reserve ${reserveFile}`);
+    await server.output(
+      `df -BM --output=avail /var/lib | tr -cd 0-9 >/run/reserve && mount --bind /run/reserve ${reserveFile}`,
+    );
     const { status, hasSucceeded } = await runTimer(7).finally(() => server.output(`umount ${reserveFile}`));
     assert.equal(hasSucceeded, false);
     assert.match(status, /^test-read \d{10} [1-9]\d*$/m);

@@ -10,10 +10,12 @@ import {
 } from "../../../operations/backup/nodes";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../../operations/backup/restore";
 import { until } from "../../../clients/poll";
-import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
+import { bundleFiles } from "../../../core/render/bundle";
+import { BACKUP_SETTINGS_FILE, renderBackupSecretFiles } from "../../../core/tiers/backup/files";
+import { renderStoreSecretFiles } from "../../../core/tiers/store/render/files";
 import { getStoreDefinition } from "../../../core/tiers/store/stores";
 import { assertDone, assertRefused } from "../harness/databases";
-import { ALL_SERVERS, type StoreServers } from "../harness/stores";
+import { ALL_SERVERS, type StoreServers, TEST_SECRETS } from "../harness/stores";
 import { BackupHostFixture, PASSWORD, REPOSITORY } from "../backups/backupHost";
 import { daysAgo, parseBackupId } from "../backups/backupSite";
 import { bootBackupProxy } from "../backups/bootBackupProxy";
@@ -108,6 +110,13 @@ export function registerStoreBackupTests(
       runOnAllServers(`systemctl show -p MainPID ${getStoreDefinition(store().name).daemons[0]!.unit}`);
     const [before, backup] = [await pids(), (store().backup = await backupFixture.backupSettings())];
     store().otherKeys = { backup };
+    // Release 0.3.0 gave a store these secrets. A later test checks that no copy of them is left.
+    const { planned } = store();
+    const oldSecrets = [
+      ...renderStoreSecretFiles(planned, planned.stores[0]!, TEST_SECRETS),
+      ...renderBackupSecretFiles(planned.database!.backup!, backup),
+    ];
+    assertDone(await store().servers[0]!.push("store", "secrets", bundleFiles(oldSecrets)));
     await bootBackupProxy(store().site, store().planned, backup);
     await pushAll();
     assert.deepEqual(await pids(), before);

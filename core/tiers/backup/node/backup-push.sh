@@ -78,8 +78,10 @@ apply_backup_settings() {
     fi
     update_running_unit "$BACKUP_TIMER"
     if is_proxied_repository; then
-        # Earlier releases gave this server the repository's password. The proxies may not be deployed yet.
-        rm -rf "$BACKUP_PREVIOUS_PASSWORD" "$STATE/backup/cache"
+        # The proxies may not be deployed yet, so they are not tested. Earlier releases gave this server the repository's
+        # credentials, which the copies for a rollback would keep.
+        rm -rf "$BACKUP_PREVIOUS_PASSWORD" "$STATE/backup/cache" "$STATE"/previous/*/root"$BACKUP_PASSWORD" \
+            "$STATE"/previous/*/root"$BACKUP_KEY" "$STATE"/previous/*/root"$BACKUP_S3_KEY"
     elif [ -z "$ROLLING_BACK" ] && file_changed "$BACKUP_SETTINGS" && ! repository_ensure_exists; then
         log "backups: WARNING: cannot back up to $(backup_destination): $REPOSITORY_ERROR"
     fi

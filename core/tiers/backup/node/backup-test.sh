@@ -84,7 +84,8 @@ test_and_record_backup() {
 
 # backup_test_print_status: prints this node's results for operations/verify/checks/testRestores.ts.
 backup_test_print_status() (
-    backup_setting TEST_DAYS | sed 's/^/test-days /'
+    # No test is overdue before the first scheduled backup with these settings.
+    [ -n "$(find "$BACKUP_SETTINGS" -mmin -$((($(backup_setting EVERY_HOURS) + 2) * 60)))" ] || backup_setting TEST_DAYS | sed 's/^/test-days /'
     for database in $(list_databases); do
         select_database "$database"
         echo "tested$DATABASE_SUFFIX $(cat "$TEST_RESULTS/tested-$database" 2>/dev/null || echo 0)"

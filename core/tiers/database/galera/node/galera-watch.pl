@@ -20,6 +20,7 @@ my $CHOSEN = 2;   # seconds for which a health check that names this node as the
 my $MOST = 64;    # requests at a time, of either kind
 my $WRITES = "/var/lib/galera-status/writes";
 my $LEAVING = "/run/ha-cluster/leaving";
+my $WRITER_BACKUP = "/run/ha-cluster-writer-backup"; # locked by physical-galera.sh
 my ($SYNCED) = @ARGV;
 my @NAMES = qw(local_state_comment ready cluster_status cluster_conf_id last_committed replicated);
 my $QUESTION = "SHOW GLOBAL STATUS WHERE Variable_name IN (" . join(",", map { "'wsrep_$_'" } @NAMES) . "); SELECT 'end';\n";
@@ -92,11 +93,17 @@ sub mark {
 
 sub hangs { defined($asked) && now() - $asked >= $HANGS }
 
+sub is_writer_backup_running {
+    open(my $lock, "<", $WRITER_BACKUP) or return 0;
+    return !flock($lock, 1 | 4); # LOCK_SH | LOCK_NB
+}
+
 # Why no client is to be sent here; the first line of galera-status.sh has the same words.
 sub lacks {
     return "MariaDB does not answer" if hangs() || !%$said;
     return "about to stop (farewell.sh)" if -e $LEAVING;
     return "" if "@$said{qw(local_state_comment ready cluster_status)}" eq $SYNCED;
+    return "" if "@$said{qw(local_state_comment ready cluster_status)}" =~ m{^(Donor/Desynced|Joined) ON Primary$} && is_writer_backup_running();
     return "not synced: $said->{local_state_comment}, $said->{cluster_status}, ready $said->{ready}";
 }
 

@@ -3,6 +3,7 @@
 # Sourced by backup-sql.sh.
 set -eu
 
+WRITER_BACKUP_LOCK=/run/ha-cluster-writer-backup
 EVENT_STATES_FILE=ha-cluster-events # the output of galera_list_event_states. Part of the backup format
 
 # run_mariadb_backup ARGUMENT…: hides the progress messages. mariadb-backup needs a file descriptor for every table.
@@ -27,16 +28,12 @@ galera_physical_databases() {
 
 galera_physical_version() { mariadb_server_version; }
 
-# galera_stay_synced_if_writer: mariadb-backup desyncs its node while it blocks DDL, and the load balancers would then close
-# the writer's connections. With BF_ABORT_MARIABACKUP, the node stays synced, and concurrent DDL can fail the backup instead.
-galera_stay_synced_if_writer() {
-    local mode="REPLACE(@@wsrep_mode, 'BF_ABORT_MARIABACKUP', '')"
-    ! is_writer || mode="CONCAT(@@wsrep_mode, ',BF_ABORT_MARIABACKUP')"
-    galera_admin_query "SET GLOBAL wsrep_mode = TRIM(BOTH ',' FROM REPLACE($mode, ',,', ','))"
-}
+# galera_keep_clients_if_writer: mariadb-backup desyncs its node while it blocks commits. The writer takes backups only if
+# no other node can serve, so galera-watch.pl keeps it in service for as long as the calling shell holds this lock.
+galera_keep_clients_if_writer() { ! is_writer || { exec 5>$WRITER_BACKUP_LOCK && chmod 644 $WRITER_BACKUP_LOCK && flock -w 5 5; }; }
 
 galera_physical_stream() (
-    cd "$WORK" && galera_stay_synced_if_writer && galera_wait_for_replication && galera_list_event_states >$EVENT_STATES_FILE && mbstream --create $EVENT_STATES_FILE &&
+    cd "$WORK" && galera_keep_clients_if_writer && galera_wait_for_replication && galera_list_event_states >$EVENT_STATES_FILE && mbstream --create $EVENT_STATES_FILE &&
         run_mariadb_backup --backup --stream=xbstream --socket=/run/mysqld/mysqld.sock --user=root --target-dir="$WORK" --tmpdir="$WORK"
 )
 

@@ -111,11 +111,21 @@ test("the storage and every store but a cache back up through the proxy, without
   const listClients = (keys: object) => {
     const plan = createPlan(specOf(dualStack({ backup: BACKUP, ...keys })));
     const files = renderConfigTextByServer(plan, SAMPLES);
-    const passwords = { vrrp: "", corosync: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
+    const passwords = {
+      vrrp: "",
+      corosync: "",
+      database: "",
+      storePassword: () => "",
+      certificateKeys: {},
+      backup: SECRETS,
+    };
     const others = listServers(plan).filter(({ role }) => role !== "database");
     assert.doesNotMatch(JSON.stringify(others.map((node) => renderRoleSecretFiles(plan, node, passwords))), /hidden/);
     return {
-      clients: others.map(({ id }) => id).filter((id) => /^PROXIES=/m.test(files[id]!)).toSorted(),
+      clients: others
+        .map(({ id }) => id)
+        .filter((id) => /^PROXIES=/m.test(files[id]!))
+        .toSorted(),
       zones: plan.firewall.flows.database.filter(({ port }) => port === 922).map(({ fromZone }) => fromZone),
     };
   };
@@ -125,7 +135,10 @@ test("the storage and every store but a cache back up through the proxy, without
   assert.deepEqual(listClients({ stores: { redis: { cache: true } } }), none);
   assert.deepEqual(listClients({ stores: { redis: { cache: true, backup: true } } }), redis);
   assert.deepEqual(listClients({ stores: { redis: { backup: false } }, storage: { size: 1, backup: false } }), none);
-  assert.deepEqual(listClients({ storage: { size: 1 } }), { clients: ["storage-dc1", "storage-dc2"], zones: ["storage"] });
+  assert.deepEqual(listClients({ storage: { size: 1 } }), {
+    clients: ["storage-dc1", "storage-dc2"],
+    zones: ["storage"],
+  });
 });
 
 test("store backups require a `backup` section, and an invalid section is reported only once", () => {
