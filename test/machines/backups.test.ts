@@ -20,14 +20,9 @@ after(() => site.close());
 
 registerBasicBackupTests(() => backupSite);
 
-test("between an upgrade and `patch`, backups continue without mariadb-backup and without a binary log", async () => {
+test("between an upgrade and `patch`, backups continue without a binary log", async () => {
   const node = requireNodeWithRole("taker", await backupSite.nodes());
-  const server = backupSite.machine(node);
-  await server.output(
-    "printf 'METHOD=physical\\nLOG_DAYS=7\\n' >>/etc/ha-cluster/backup && mv /usr/bin/mariadb-backup /root",
-  );
-  const output = await runBackupCommand(node, "now").finally(() => server.output("mv /root/mariadb-backup /usr/bin"));
-  assert.match(output, /: taken on .* of SQL of app/);
+  await backupSite.machine(node).output("printf 'METHOD=physical\\nLOG_DAYS=7\\n' >>/etc/ha-cluster/backup");
   assert.match(await runBackupCommand(node, "look"), /^newest [1-9]/m);
   assert.match(await runBackupCommand(node, "now"), /: taken on .* of data files of all databases/);
   assert.doesNotMatch(await runBackupCommand(node, "look"), /^(log|trouble|failed|gap-since) /m);

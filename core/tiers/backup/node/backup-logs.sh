@@ -229,7 +229,6 @@ archive_logs_and_base_backup() {
     with_log_lock end_broken_log_chain
     with_log_lock upload_transaction_logs
     [ ! -s "$LOG_CHAIN_FILE" ] || [ "$(log_chain_field 3)" -lt "$(backup_last_due_time)" ] || return 0
-    call_backup_hook physical_is_installed || fail "Cannot take the base backup for point-in-time recovery: its tool is not installed yet. Run: ha-cluster patch"
     [ "$1" = operator ] || ! backup_should_delay_retry "$BASE_ATTEMPTS_FILE" || fail "Cannot start a new transaction log chain: two base backups in a row failed (docs/backups.md, \"Point-in-time recovery\"). To retry now, run: ha-cluster backup now"
     echo >>"$BASE_ATTEMPTS_FILE"
     with_logs_held take_base_backup "$1"

@@ -18,7 +18,6 @@
 #   extract ID CLUSTER DATASET_ID TIME   saves one database of the backup as a dump
 #
 # physical-ENGINE.sh defines these hooks, as functions named ENGINE_physical_HOOK:
-#   is_installed     whether the backup tool is installed
 #   databases        prints the names of all databases that are not the server's own
 #   version          prints the major version of the installed database server
 #   stream           prints a backup

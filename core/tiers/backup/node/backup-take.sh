@@ -12,8 +12,7 @@ DUMP_WARNINGS=$WORK/warnings  # the dump hook may write a line "PROBLEM => FIX" 
 DUMP_RETRY_MARKER=$WORK/retry # the dump hook may create this file if a concurrent schema change made it fail
 PHYSICAL_FILE='physical' # the file name of a physical backup in the repository. Part of the backup format
 
-# After an upgrade of ha-cluster, a server takes dumps until `ha-cluster patch` has installed the tool for physical backups.
-is_backup_method_physical() { [ "$(backup_setting METHOD)" = physical ] && call_backup_hook physical_is_installed; }
+is_backup_method_physical() { [ "$(backup_setting METHOD)" = physical ]; }
 
 # is_physical_backup ID: the repository may hold both kinds of backup, whatever the current method is.
 is_physical_backup() { [ "$TARGET_NOUN" = database ] && list_backup_snapshots_json 300 "$1" 2>/dev/null | grep -qF "\"/$PHYSICAL_FILE\""; }

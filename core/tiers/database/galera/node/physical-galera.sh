@@ -20,8 +20,6 @@ galera_list_event_states() {
     for address in $NODES; do galera_peer_status_value "$address" "$STATUS_EVENTS"; done | tr , '\n'
 }
 
-galera_physical_is_installed() { command -v mariadb-backup >/dev/null; }
-
 galera_physical_databases() {
     galera_admin_query "SHOW DATABASES WHERE \`Database\` NOT RLIKE '^(mysql|sys|(information|performance)_schema|ha_cluster|#.*)\$'"
 }

@@ -3,8 +3,6 @@
 # Sourced by backup-sql.sh.
 set -eu
 
-postgresql_physical_is_installed() { :; }
-
 postgresql_physical_databases() { postgresql_admin_query "SELECT datname FROM pg_database WHERE NOT datistemplate AND datname <> 'postgres'"; }
 
 postgresql_physical_version() { pg_bin_dir | tr -cd 0-9; }
