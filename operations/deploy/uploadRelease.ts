@@ -16,8 +16,8 @@ export async function uploadRelease(server: ConnectedServer, release: LocalRelea
 
 /** Whether the server's last upload had the same files. Sends only their names and checksums. */
 export async function isReleaseUploaded(server: ConnectedServer, release: LocalRelease): Promise<boolean> {
-  // An item that starts with a dot differs only in its attributes.
-  return !/^[<>ch*][fdLDS]\S{6,}/m.test(await runRsync(server, release, "--dry-run", "--itemize-changes"));
+  const statistics = await runRsync(server, release, "--dry-run");
+  return ["created files", "deleted files", "files transferred"].every((count) => statistics.includes(`${count}: 0\n`));
 }
 
 async function runRsync({ name, ssh }: ConnectedServer, release: LocalRelease, ...options: string[]): Promise<string> {
