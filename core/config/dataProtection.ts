@@ -11,6 +11,8 @@ const readMonitoring = ({ monitoring }: RawConfig): RawConfig =>
 
 /** Removes `backup: none` and `monitoring.alerts: none`, which build the same cluster as no key. */
 export function omitDeclinedKeys(raw: RawConfig): RawConfig {
+  // Validation reports a configuration that is not a map.
+  if (!(raw instanceof Object) || Array.isArray(raw)) return raw;
   const config = { ...raw };
   const { alerts, ...monitoring } = readMonitoring(raw);
   if (raw["backup"] === NONE) delete config["backup"];
