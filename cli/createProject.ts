@@ -10,7 +10,6 @@ import { PACKAGE_ROOT } from "../clients/project";
 import { findPassphraseVariable, getPassphrasePath } from "../clients/pulumi/passphrase";
 import { Stack } from "../clients/pulumi/stack";
 import type { Protection } from "./chooseProtection";
-import { SUBCOMMANDS } from "./program";
 import { errorMessage } from "./runCommand";
 import type { OwnConfigStack } from "../operations/adopt/generateOwnConfigStack";
 
@@ -98,10 +97,12 @@ export async function createProject({
     );
   const gitignore = join(folder, ".gitignore");
   if (!existsSync(gitignore)) files[".gitignore"] = "";
-  const manifestPath = join(folder, "package.json");
-  const hasManifest = existsSync(manifestPath);
-  const manifest =
-    isNewProject && withNpmScripts(hasManifest ? readFileSync(manifestPath, "utf8") : '{ "private": true }');
+  const manifest = join(folder, "package.json");
+  if (isNewProject && !existsSync(manifest)) files["package.json"] = '{ "private": true }\n';
+  else if (isNewProject && (JSON.parse(readFileSync(manifest, "utf8")) as { type?: string }).type === "module")
+    throw new Error(
+      'Cannot create the project: main.js is CommonJS, but package.json has "type": "module". Remove that line.',
+    );
   const environment = hasPassphrase
     ? {}
     : { PULUMI_CONFIG_PASSPHRASE: undefined, PULUMI_CONFIG_PASSPHRASE_FILE: passphraseFile };
@@ -140,9 +141,7 @@ export async function createProject({
     });
   }
   ignorePrivateFiles(gitignore);
-  if (manifest) writeFileSync(manifestPath, manifest);
-  const createdFiles = [...Object.keys(files), ...(hasManifest || !manifest ? [] : ["package.json"])];
-  return { createdFiles, stackFile, stateFolder, passphraseFile, isPassphraseNew, removedSecrets };
+  return { createdFiles: Object.keys(files), stackFile, stateFolder, passphraseFile, isPassphraseNew, removedSecrets };
 }
 
 /** Adds the missing lines of {@link IGNORED_FILES} to a .gitignore file. */
@@ -203,16 +202,4 @@ function removeSecrets(map: YAMLMap, prefix = ""): string[] {
     map.delete(key);
     return [path];
   });
-}
-
-/** Adds npm scripts for the subcommands to package.json, so that `npm run verify` and the like work. */
-function withNpmScripts(manifestText: string): string {
-  const manifest = JSON.parse(manifestText) as { scripts?: object; type?: string };
-  if (manifest.type === "module")
-    throw new Error(
-      'Cannot create the project: main.js is CommonJS, but package.json has "type": "module". Remove that line.',
-    );
-  const names = Object.keys(SUBCOMMANDS).filter((name) => name !== "init" && name !== "demo");
-  const scripts = { ...Object.fromEntries(names.map((name) => [name, `ha-cluster ${name}`])), ...manifest.scripts };
-  return `${JSON.stringify({ ...manifest, scripts }, undefined, 2)}\n`;
 }

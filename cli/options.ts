@@ -29,11 +29,6 @@ export function yesOption(): Option {
   return new Option("-y, --yes", "do not ask for confirmation");
 }
 
-/** Defines a hidden alias for the old name of a renamed flag. The alias sets the option `property`. */
-export function createHiddenFlagAlias(flag: string, property: string): Option {
-  return new Option(flag).hideHelp().implies({ [property]: true });
-}
-
 /** Returns a parser for a numeric option. */
 export function createMinimumNumberParser(minimum: number): (value: string) => number {
   return (value) => {

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { RUN_ENV_VARIABLE_ALIASES, RUN_ENV_VARIABLES } from "../core/base/switches";
+import { RUN_ENV_VARIABLES } from "../core/base/switches";
 import { readReplaceTargets } from "../clients/pulumi/readReplaceTargets";
 import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
 
@@ -41,8 +41,7 @@ const FALSE_ENV_VALUES = ["0", "false", "no", "off"];
 /** Reads the options of this Pulumi run from environment variables. An empty variable counts as unset. */
 export function readRunOptions(env: NodeJS.ProcessEnv, provider = readDefaultProviderConfig()): RunOptions {
   type Switch = keyof typeof RUN_ENV_VARIABLES;
-  const text = (key: Switch): string | undefined =>
-    [RUN_ENV_VARIABLES[key], RUN_ENV_VARIABLE_ALIASES[key]].map((name) => name && env[name]?.trim()).find(Boolean);
+  const text = (key: Switch): string | undefined => env[RUN_ENV_VARIABLES[key]]?.trim() || undefined;
   const list = (key: Switch): string[] => text(key)?.split(/\s*,\s*/) ?? [];
   const isOn = (key: Switch): boolean => !FALSE_ENV_VALUES.includes(text(key)?.toLowerCase() ?? "off");
 

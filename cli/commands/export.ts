@@ -49,9 +49,7 @@ function appendName(name: string, names: string[] = []): string[] {
 }
 
 function resolveOutputFile(name: string): string {
-  // `npm run export` changes to the project's folder, and saves the user's folder in INIT_CWD.
-  const folder = process.env["npm_lifecycle_event"] === "export" ? process.env["INIT_CWD"] : undefined;
-  const file = resolve(folder ?? ".", name);
+  const file = resolve(name);
   if (/\.(bz2|xz|zst|zip|tar|tgz)$/.test(file))
     throw new UsageError(`export compresses only with gzip. Use a name that ends in .gz, or give - and use a pipe`);
   if (!statSync(dirname(file), { throwIfNoEntry: false })?.isDirectory())

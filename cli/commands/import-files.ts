@@ -26,9 +26,7 @@ export const subcommand: Subcommand<ImportFilesCommandOptions> = {
   exitCodes: { 0: "success", 1: "not all files were copied", 2: "invalid usage" },
   errorExitCode: 1,
   run: async (options, [name, folder]) => {
-    // `npm run` changes to the project's folder, and saves the user's folder in INIT_CWD.
-    const base = process.env["npm_lifecycle_event"] === "import-files" ? process.env["INIT_CWD"] : undefined;
-    const source = resolve(base ?? ".", name!);
+    const source = resolve(name!);
     if (!name || !statSync(source, { throwIfNoEntry: false })?.isDirectory())
       throw new UsageError(
         `"${name!}" is not a folder on this machine. Unpack an archive first, or mount a remote folder with sshfs`,

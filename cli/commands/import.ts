@@ -38,9 +38,7 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
     const { database, replace = false, skipEndCheck = false, reopen = false, yes = false } = options;
     if (reopen === (name !== undefined)) throw new UsageError("give either a dump file or --reopen");
     if (!/^\w+$/.test(database)) throw new UsageError(`--database ${database} is not a valid database name`);
-    // `npm run import` changes to the project's folder, and saves the user's folder in INIT_CWD.
-    const folder = process.env["npm_lifecycle_event"] === "import" ? process.env["INIT_CWD"] : undefined;
-    const file = name === undefined ? undefined : resolve(folder ?? ".", name);
+    const file = name === undefined ? undefined : resolve(name);
     if (file !== undefined) checkDumpFile(file);
 
     const { stack, deployed } = await openDeployedStack(options);

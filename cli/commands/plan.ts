@@ -35,7 +35,7 @@ import { validateAndPlan } from "../../core/plan/load";
 import { planTenants } from "../../core/plan/tenants";
 import { readReleases } from "../../clients/readReleases";
 import { describeReleaseChanges, addReleasePathsToPlan } from "../../core/tiers/app/release";
-import { createHiddenFlagAlias, jsonOption, stackOption } from "../options";
+import { jsonOption, stackOption } from "../options";
 import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 
@@ -58,7 +58,6 @@ export const subcommand: Subcommand<PlanOptions> = {
       .option("--files <server>", "print the configuration files of one server, such as lb-dc1")
       .option("--pin", "write each server's slot into the stack file, so that addresses no longer depend on the state")
       .option("--file-only", "do not compare with the Pulumi state or with other stack files in the folder")
-      .addOption(createHiddenFlagAlias("--alone", "fileOnly"))
       .addOption(jsonOption("the plan").conflicts(["files", "pin"])),
   exitCodes: { 0: "the stack file is valid", 1: "the stack file has problems", 2: "invalid usage" },
   errorExitCode: 1,

@@ -1,4 +1,4 @@
-import { formatProblem, formatProblems, addLegacyHintField, type Problem } from "../../core/config/problems";
+import { formatProblem, formatProblems, type Problem } from "../../core/config/problems";
 import type { Secrets } from "../../core/config/spec";
 import { checkFirstIpv6Ports } from "../../core/diff/checks/hosts";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
@@ -85,9 +85,7 @@ async function runPreflightSubcommand(options: PreflightOptions): Promise<number
   const findings = [...checkHosts(expected, loadBalancers, packets, appHosts), ...takeover];
   const hostCount = loadBalancers.length + appHosts.length;
   console.log(
-    options.json
-      ? JSON.stringify(findings.map(addLegacyHintField), undefined, 2)
-      : formatFindings(findings, hostCount, packets.length),
+    options.json ? JSON.stringify(findings, undefined, 2) : formatFindings(findings, hostCount, packets.length),
   );
   return findings.some(({ level }) => level === "problem") ? 1 : 0;
 }

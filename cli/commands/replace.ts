@@ -12,7 +12,7 @@ import type { Stack } from "../../clients/pulumi/stack";
 import { type DeployedMachine, openSshToDeployedServers, type DeployedCluster } from "../../clients/pulumi/deployed";
 import { runVerification, type VerifyResult } from "../../operations/verify/verify";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
-import { addStackOptions, createHiddenFlagAlias, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 import { withOperationLock } from "../withOperationLock";
@@ -37,7 +37,6 @@ You reinstall a dedicated host yourself. Run this command before that to take it
       .argument("<server>", "the host name or ID, such as lb-dc1")
       .option("--skip-decommission", "delete the server without draining it, if it is too broken for that")
       .option("--new-volume", "also replace a storage data node's volume; the other data node must be UpToDate")
-      .addOption(createHiddenFlagAlias("--unheard", "skipDecommission"))
       .addOption(yesOption()),
   exitCodes: {
     0: "the server was replaced, and the cluster matches the deployed state",

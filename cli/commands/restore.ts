@@ -13,7 +13,7 @@ import { RestoreSelectionError, selectRestoreSource } from "../../operations/bac
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { CANCELLED_MESSAGE, confirm } from "../confirm";
-import { addStackOptions, createHiddenFlagAlias, type StackSelection, yesOption } from "../options";
+import { addStackOptions, type StackSelection, yesOption } from "../options";
 import { errorMessage, printAndReturnExitCode } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
 import { type BackupServers, withBackupServers } from "../withBackupServers";
@@ -50,9 +50,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
         "--as-copy",
         "keep the current data, and restore to database NAME_ID, or to keys, indices or a folder named restored-ID…",
       )
-      .addOption(createHiddenFlagAlias("--beside", "asCopy"))
       .option("--skip-test-restore", "do not load the backup into a scratch instance first; saves time and disk space")
-      .addOption(createHiddenFlagAlias("--untried", "skipTestRestore"))
       .option("--discard", "do not back up the current data first")
       .option("--reopen", "restore nothing, but let applications connect again after an unfinished restore")
       .addOption(yesOption()),

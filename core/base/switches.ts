@@ -35,10 +35,3 @@ export const RUN_ENV_VARIABLES = {
   /** Set by the toolchain's own language host, whose command plugin needs no SSH agent. */
   ownCommandPlugin: "HA_CLUSTER_OWN_COMMAND_PLUGIN",
 } as const;
-
-/** Former names of the environment variables, which are still accepted. The current name wins if both are set. */
-export const RUN_ENV_VARIABLE_ALIASES: Partial<Record<keyof typeof RUN_ENV_VARIABLES, string>> = {
-  lostServers: "HA_CLUSTER_UNHEARD",
-  overwriteRun: "HA_CLUSTER_MAY_TAKE_BACK",
-  deployedDatabaseTls: "HA_CLUSTER_TLS",
-};

@@ -40,8 +40,3 @@ export function firstProblemPerPath(problems: readonly Problem[]): Problem[] {
   for (const each of problems) if (!first.has(each.path)) first.set(each.path, each);
   return [...first.values()];
 }
-
-/** Copies `hint` to `mend`, the field name that earlier releases used in JSON output. */
-export function addLegacyHintField(finding: { hint: string }): object {
-  return { ...finding, mend: finding.hint };
-}

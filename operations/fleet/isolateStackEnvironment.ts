@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { getPassphrasePath, isCorrectPassphrase } from "../../clients/pulumi/passphrase";
-import { RUN_ENV_VARIABLE_ALIASES, RUN_ENV_VARIABLES } from "../../core/base/switches";
+import { RUN_ENV_VARIABLES } from "../../core/base/switches";
 import type { ParsedStackFile } from "../../core/config/readStackFile";
 
 const SINGLE_STACK_VARIABLES = [
@@ -9,7 +9,6 @@ const SINGLE_STACK_VARIABLES = [
   "PULUMI_CONFIG_PASSPHRASE_FILE",
   "HA_CLUSTER_DEPLOY_KEY",
   ...Object.values(RUN_ENV_VARIABLES),
-  ...Object.values(RUN_ENV_VARIABLE_ALIASES),
 ];
 
 /** The OpenStack variables that are not part of one login. */

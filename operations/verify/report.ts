@@ -1,4 +1,3 @@
-import { addLegacyHintField } from "../../core/config/problems";
 import { formatColumns } from "../../core/base/columns";
 import { formatAuthor } from "../../core/diff/author";
 import { getCertificateExpiries } from "./checks/certificates";
@@ -20,7 +19,7 @@ export function formatVerifyJson(
   strict = false,
 ): string {
   const shown = findings.map(({ repair, ...finding }) => ({
-    ...addLegacyHintField(finding),
+    ...finding,
     repairable: repair !== undefined,
   }));
   return JSON.stringify(

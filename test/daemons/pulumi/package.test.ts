@@ -186,7 +186,6 @@ describe("the package, installed from the `npm pack` tarball", () => {
     assert.deepEqual(await preview(requireFromProject("./main.js") as () => Promise<ClusterOutputs>), expected);
     const api = requireFromProject("ha-cluster") as { createCluster: typeof createCluster };
     assert.deepEqual(await preview(() => api.createCluster({ config: config as ClusterConfig }), {}), expected);
-    assert.ok("Cluster" in (requireFromProject("ha-cluster/components/cluster") as object));
   });
 
   test("the package has every server script and sample of the checkout", async () => {

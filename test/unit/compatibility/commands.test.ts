@@ -17,11 +17,8 @@ const {
   Record<string, string>
 >;
 
-/** Runs `npm run SCRIPT -- ARGUMENTS` without the start-up time of npm. */
-function npmRun(sandbox: Sandbox, commandLine: string): Promise<ExecResult> {
-  const [script, ...args] = commandLine.split(" ");
-  const env = { ...sandbox.env, PATH: `${sandbox.env["PATH"]!}:${join(ROOT, "node_modules", ".bin")}` };
-  return exec("sh", ["-c", `${scripts[script!]!} "$@"`, "sh", ...args], { cwd: ROOT, env });
+function runCli({ env }: Sandbox, commandLine: string): Promise<ExecResult> {
+  return exec(process.execPath, [bin["ha-cluster"]!, ...commandLine.split(" ")], { cwd: ROOT, env });
 }
 
 function writeStackFile(sandbox: Sandbox): string {
@@ -59,7 +56,7 @@ const COMMAND_LINES = [
   "verify --json --strict --repair --replace-servers",
   "recover run --unlock",
   "recover database --lost db-dc1 --lost db-dc2 --yes",
-  "replace --yes --unheard lb-dc1",
+  "replace --yes --skip-decommission lb-dc1",
   "patch --only lb-dc1 lb-dc2 --only db-dc1,db-dc2 --reboot always --dry-run --list --yes",
   "release --group app --to previous",
   "server status",
@@ -68,8 +65,8 @@ const COMMAND_LINES = [
   "backup now",
   "backup list",
   "backup check 0123abcd",
-  "restore --from 0123abcd --untried --discard --yes",
-  "restore --at 2026-01-01T00:00:00Z --database shop --beside",
+  "restore --from 0123abcd --skip-test-restore --discard --yes",
+  "restore --at 2026-01-01T00:00:00Z --database shop --as-copy",
   "restore --reopen",
   "drill --fault writer-killed --of database --from env --out drills --hold 5 --rate 10 --yes",
 ];
@@ -77,7 +74,7 @@ const COMMAND_LINES = [
 /** The fake `pulumi` has no such stack. A command that asks for it has accepted its arguments, and then stops. */
 async function queriesStack(commandLine: string): Promise<{ queried: boolean; result: ExecResult }> {
   const sandbox = new Sandbox();
-  const result = await npmRun(sandbox, `${commandLine} --stack acme --config-file ${writeStackFile(sandbox)}`);
+  const result = await runCli(sandbox, `${commandLine} --stack acme --config-file ${writeStackFile(sandbox)}`);
   return { queried: /--stack acme\b/.test(sandbox.pulumiCalls()), result };
 }
 
@@ -95,27 +92,27 @@ describe("released flags", { concurrency: 2 }, () => {
 
   for (const commandLine of ["plan --help", "backup -h"])
     test(commandLine, async () => {
-      const { code, stdout } = await npmRun(new Sandbox(), commandLine);
+      const { code, stdout } = await runCli(new Sandbox(), commandLine);
       assert.equal(code, 0);
       assert.match(stdout, / --\w+/);
     });
 
   test("drill --list names the released faults", async () => {
-    const { stdout } = await npmRun(new Sandbox(), "drill --list");
+    const { stdout } = await runCli(new Sandbox(), "drill --list");
     assertStillHas("drill-faults", stdout.match(/^[a-z][a-z0-9-]+(?= )/gm) ?? []);
   });
 
-  test("plan FILE --alone --files ID prints the files of a server without reading the state", async () => {
+  test("plan FILE --file-only --files ID prints the files of a server without reading the state", async () => {
     const sandbox = new Sandbox();
-    const { stdout } = await npmRun(sandbox, `plan ${writeStackFile(sandbox)} --alone --files lb-dc1`);
+    const { stdout } = await runCli(sandbox, `plan ${writeStackFile(sandbox)} --file-only --files lb-dc1`);
     assert.match(stdout, /^==> \/etc\/haproxy\/haproxy\.cfg /m);
     assert.equal(sandbox.pulumiCalls(), "");
   });
 
-  test("plan FILE --alone --pin writes the slots into the file", async () => {
+  test("plan FILE --file-only --pin writes the slots into the file", async () => {
     const sandbox = new Sandbox();
     const file = writeStackFile(sandbox);
-    assert.equal((await npmRun(sandbox, `plan ${file} --alone --pin`)).code, 0);
+    assert.equal((await runCli(sandbox, `plan ${file} --file-only --pin`)).code, 0);
     const { config } = parse(readFileSync(file, "utf8")) as { config: Config };
     assertStillHas("plan-pin", listFields("datacenters", config["ha-cluster:datacenters"], /^$/));
   });
@@ -124,7 +121,7 @@ describe("released flags", { concurrency: 2 }, () => {
 describe("released output fields", { concurrency: 2 }, () => {
   test("plan", async () => {
     const sandbox = new Sandbox();
-    const { stdout } = await npmRun(sandbox, `plan ${writeStackFile(sandbox)} --alone`);
+    const { stdout } = await runCli(sandbox, `plan ${writeStackFile(sandbox)} --file-only`);
     assertStillHas("plan-output", listFields("plan", parse(stdout), /./));
   });
 
@@ -134,22 +131,22 @@ describe("released output fields", { concurrency: 2 }, () => {
     // Without URLs, verify sends no HTTP request.
     Object.assign(state.find(({ type }) => type === "pulumi:pulumi:Stack")!.outputs, { urls: [], quorumRisk: "text" });
     sandbox.setState(state);
-    const { stdout } = await npmRun(sandbox, "verify --json --stack acme");
-    assertStillHas("verify-json", listFields("verify", JSON.parse(stdout), /\.(where|what|expected|found|mend|hint)$/));
+    const { stdout } = await runCli(sandbox, "verify --json --stack acme");
+    assertStillHas("verify-json", listFields("verify", JSON.parse(stdout), /\.(where|what|expected|found|hint)$/));
   });
 
   test("status --json, with a state written by 65dddb98", async () => {
     const sandbox = new Sandbox();
     sandbox.setState(releasedState("65dddb98"));
-    const { stdout } = await npmRun(sandbox, "status --json --stack acme");
+    const { stdout } = await runCli(sandbox, "status --json --stack acme");
     assertStillHas("status-json", listFields("status", JSON.parse(stdout), /\.(reason|daysLeft|problems\[\]|server)$/));
   });
 
   test("preflight --json", async () => {
     const sandbox = new Sandbox();
     sandbox.setConfig(STACKS["existing-hosts"]);
-    const { code, stdout } = await npmRun(sandbox, "preflight --json --stack acme");
+    const { code, stdout } = await runCli(sandbox, "preflight --json --stack acme");
     assert.equal(code, 1);
-    assertStillHas("preflight-json", listFields("preflight", JSON.parse(stdout), /\.(what|mend|hint)$/));
+    assertStillHas("preflight-json", listFields("preflight", JSON.parse(stdout), /\.(what|hint)$/));
   });
 });

@@ -31,7 +31,7 @@ for (const args of ["init", "config user.name Ann", "config user.email ann@examp
   execFileSync("git", args.split(" "), { cwd: sandbox.path, env: sandbox.env, stdio: "ignore" });
 
 /** The released state was written from a commit that the sandbox lacks. This variable allows overwriting run 1. */
-const OVERWRITE = { HA_CLUSTER_MAY_TAKE_BACK: "1" };
+const OVERWRITE = { HA_CLUSTER_OVERWRITE_RUN: "1" };
 
 /** Lifting the released limit would update the load balancers twice, which the recorded runs did not. */
 const RELEASED_LIMIT = { services: { web: { http: 80, https: 443, certificate: "www", maxConnectionsPerServer: 11 } } };
@@ -128,20 +128,20 @@ describe("a state written by 1ccc81ab", () => {
 });
 
 describe("documented environment variables", () => {
-  test("HA_CLUSTER_MAY_TAKE_BACK allows overwriting the run with that number", async () => {
+  test("HA_CLUSTER_OVERWRITE_RUN allows overwriting the run with that number", async () => {
     const run = (env: Record<string, string>) => runProgram(sandbox, DUAL_STACK, { state: releasedState(), env });
-    await assert.rejects(run({ HA_CLUSTER_MAY_TAKE_BACK: "7" }), isRefusal);
-    await run({ HA_CLUSTER_MAY_TAKE_BACK: "1" });
+    await assert.rejects(run({ HA_CLUSTER_OVERWRITE_RUN: "7" }), isRefusal);
+    await run({ HA_CLUSTER_OVERWRITE_RUN: "1" });
   });
 
-  test("HA_CLUSTER_TLS allows skipping TLS steps", async () => {
+  test("HA_CLUSTER_DEPLOYED_DATABASE_TLS allows skipping TLS steps", async () => {
     const keys = { database: { engine: "galera", tls: "required" } };
     await assert.rejects(previewChange(keys), isRefusal);
-    await previewChange(keys, releasedState(), { HA_CLUSTER_TLS: "required" });
+    await previewChange(keys, releasedState(), { HA_CLUSTER_DEPLOYED_DATABASE_TLS: "required" });
   });
 
-  test("HA_CLUSTER_UNHEARD removes servers without decommissioning them", async () => {
-    const next = await previewChange(WITHOUT_DC3, releasedState(), { HA_CLUSTER_UNHEARD: "lb-dc3,db-dc3" });
+  test("HA_CLUSTER_LOST_SERVERS removes servers without decommissioning them", async () => {
+    const next = await previewChange(WITHOUT_DC3, releasedState(), { HA_CLUSTER_LOST_SERVERS: "lb-dc3,db-dc3" });
     // Without the variable, remove-datacenter.txt has both commands.
     assert.deepEqual(
       next.map(resourceName).filter((name) => name.endsWith("-dc3-farewell")),

@@ -37,7 +37,7 @@ describe("`ha-cluster plan`", () => {
       refused.stderr,
       /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.100 is also `vips\.www\.ipv4` of Pulumi\.acme\.yaml\n/,
     );
-    const alone = await plan(second, "--alone");
+    const alone = await plan(second, "--file-only");
     assert.equal(alone.code, 0, alone.stderr);
 
     writeFileSync(
