@@ -46,7 +46,6 @@ config:
       http: 80
       https: 443
       certificate: www
-      redirect: true # redirect HTTP requests to HTTPS
       # healthCheck: /healthz # set this if the application has a health endpoint
       servers: app
     queue: { vips: [queue], tcp: 5672, servers: worker }

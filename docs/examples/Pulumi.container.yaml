@@ -13,7 +13,7 @@ config:
         REGISTRY_PASSWORD: { secure: "v1:…" }
         SECRET_KEY_BASE: { secure: "v1:…" }
   ha-cluster:services:
-    shop: { http: 80, https: 443, redirect: true, certificate: www, servers: shop }
+    shop: { http: 80, https: 443, certificate: www, servers: shop }
   ha-cluster:database: { engine: galera }
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.

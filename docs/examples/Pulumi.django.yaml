@@ -14,7 +14,7 @@ config:
         celery: celery -A mysite worker --concurrency 2 --loglevel INFO
         beat: { command: celery -A mysite beat --schedule /var/tmp/schedule --loglevel INFO, singleton: true }
   ha-cluster:services:
-    django: { http: 80, https: 443, redirect: true, certificate: www, servers: django }
+    django: { http: 80, https: 443, certificate: www, servers: django }
   ha-cluster:database: { engine: postgresql }
   ha-cluster:stores: { redis: {} }
 

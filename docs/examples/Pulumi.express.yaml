@@ -7,7 +7,7 @@ config:
       exclude: [.env]
       static: { /assets: assets }
   ha-cluster:services:
-    express: { http: 80, https: 443, redirect: true, certificate: www, servers: express }
+    express: { http: 80, https: 443, certificate: www, servers: express }
   ha-cluster:database: { engine: galera }
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.

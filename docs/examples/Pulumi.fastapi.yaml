@@ -10,7 +10,7 @@ config:
       connectionUrls: true
       static: { /static: static }
   ha-cluster:services:
-    fastapi: { http: 80, https: 443, redirect: true, certificate: www, servers: fastapi }
+    fastapi: { http: 80, https: 443, certificate: www, servers: fastapi }
   ha-cluster:database: { engine: galera }
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.

@@ -10,7 +10,7 @@ config:
       static: { /_next/static: .next/static }
       writable: [.next/cache]
   ha-cluster:services:
-    nextjs: { http: 80, https: 443, redirect: true, certificate: www, servers: nextjs }
+    nextjs: { http: 80, https: 443, certificate: www, servers: nextjs }
   ha-cluster:database: { engine: galera }
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.

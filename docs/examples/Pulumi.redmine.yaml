@@ -20,7 +20,6 @@ config:
     redmine:
       http: 80
       https: 443
-      redirect: true
       certificate: www
       servers: redmine
       # Only your own network can reach the site. Remove both lines once you have changed the password of admin.

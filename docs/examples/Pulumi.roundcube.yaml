@@ -11,7 +11,7 @@ config:
       environment: { MAIL_HOST: mail.example.com }
       secrets: { SESSION_KEY: { secure: "v1:…" } }
   ha-cluster:services:
-    roundcube: { http: 80, https: 443, redirect: true, certificate: www, servers: roundcube }
+    roundcube: { http: 80, https: 443, certificate: www, servers: roundcube }
   ha-cluster:database: { engine: galera }
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.

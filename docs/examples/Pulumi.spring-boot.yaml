@@ -5,7 +5,7 @@ config:
       runtime: java
       release: ./spring-boot/target/notes.jar
   ha-cluster:services:
-    spring: { http: 80, https: 443, redirect: true, certificate: www, servers: spring }
+    spring: { http: 80, https: 443, certificate: www, servers: spring }
   ha-cluster:database: { engine: galera }
 
   # Replace these values with your own. Pulumi.acme.yaml explains them.

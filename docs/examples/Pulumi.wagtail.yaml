@@ -15,7 +15,7 @@ config:
       jobs:
         publish: { schedule: "* * * * *", command: python manage.py publish_scheduled }
   ha-cluster:services:
-    wagtail: { http: 80, https: 443, redirect: true, certificate: www, servers: wagtail }
+    wagtail: { http: 80, https: 443, certificate: www, servers: wagtail }
   ha-cluster:database:
     engine: galera
     settings: { wsrep_auto_increment_control: false } # the project's first migrations expect consecutive IDs

@@ -13,7 +13,6 @@ config:
     wordpress:
       http: 80
       https: 443
-      redirect: true
       certificate: www
       servers: wordpress
       healthCheck: /wp-login.php
