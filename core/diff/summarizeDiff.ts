@@ -2,8 +2,6 @@ import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume";
 import type { Role } from "../plan/servers";
 import { hasBuildStep } from "../tiers/app/options";
 import { ENVIRONMENT_FILE } from "../tiers/app/render/environment";
-import { describeChangedDataDefaults } from "../state/legacy/changedDefaults";
-import { describeClientImpact } from "../state/legacy/clientImpact";
 import { type Change, serversToRepair } from "./change";
 import { type Deployed, type DeployedServer } from "../state/deployed";
 import { describeRelaxedHealthChecks } from "./backendTransition";
@@ -181,8 +179,6 @@ export function summarizeDiff(
     ...describeRelaxedHealthChecks(change.backendTransition),
     ...describePasswordOverlap(change),
     ...describeKeyRemovals(change),
-    ...describeClientImpact(deployed, bundles),
-    ...describeChangedDataDefaults(deployed, bundles),
   ];
   if (lines.length === 0) return [...others, ...losses.map(formatCustomerLine)];
   const sorted = lines.sort(([a, x], [b, y]) => compareStrings(a, b) || compareStrings(x, y));

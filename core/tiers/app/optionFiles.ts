@@ -10,7 +10,7 @@ import { sortUnique } from "../../base/sortUnique";
 export const APP_PACKAGES_FILE = "/etc/ha-cluster/app-packages";
 
 /** Exists if one server of the group builds a release, and the others copy that build; see share-build.sh. */
-export const SHARED_BUILDS_FILE = "/etc/ha-cluster/build-once";
+const SHARED_BUILDS_FILE = "/etc/ha-cluster/build-once";
 
 export const WRITABLE_FOLDERS_FILE = "/etc/ha-cluster/writable-folders";
 

@@ -1,7 +1,6 @@
 import type { SandboxOverrides } from "../../base/confinement";
 import { type ConfigFile, SERVER_SCRIPTS_DIR } from "../../base/file";
 import type { FieldValidationError } from "../../base/fields";
-import type { ChangedDefault } from "../changedDefault";
 import type { RequestCapacity } from "./capacity";
 import type { AppOptions } from "./options";
 
@@ -90,7 +89,6 @@ export interface Runtime {
   countConnectionsPerWorker?: (options: AppOptions) => number;
   /** Validates one entry of `phpSettings`. */
   checkSetting?: (name: string, value: unknown) => FieldValidationError | undefined;
-  changedDefaults?: ChangedDefault[];
   systemdService: AppService;
   /** Returns a replacement for `systemdService` if the group's entry point or build step needs one. */
   planCustomService?: (settings: AppServiceSettings) => AppService | undefined;

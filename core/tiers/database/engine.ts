@@ -1,7 +1,6 @@
 import type { z } from "zod";
 import type { StackKeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
-import type { ChangedDefault } from "../changedDefault";
 import type { Daemon } from "../daemon";
 import type { DebianLimit } from "../debianLimit";
 import type { DebianUpgrade } from "../debianUpgrade";
@@ -25,7 +24,6 @@ export interface DatabaseEngine {
   serverSettingRules: ServerSettingRule[];
   /** The path of the file with `database.settings`. The push decides whether a change to it needs a restart. */
   serverSettingsPath: string;
-  changedDefaults?: ChangedDefault[];
   /**
    * The stack file keys under `database` that only this engine supports, with the effect of changing each. Their values
    * are in {@link DatabaseCluster.settings}.

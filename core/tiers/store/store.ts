@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import type { z } from "zod";
 import type { StackKeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
-import type { ChangedDefault } from "../changedDefault";
 import type { Daemon } from "../daemon";
 import type { DebianLimit } from "../debianLimit";
 import type { DebianUpgrade } from "../debianUpgrade";
@@ -79,7 +78,6 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   ): ConfigFile[];
   /** Renders the files whose change restarts nothing. The hook NAME_apply_cluster_settings applies them. */
   renderReloadedFiles?(settings: z.output<z.ZodObject<Keys>>, address: string): ConfigFile[];
-  changedDefaults?: ChangedDefault[];
   daemons: Daemon[];
   /** Returns the data store's failover guarantees. If absent, `ha-cluster drill` does not test a writer failure. */
   failover?(settings: z.output<z.ZodObject<Keys>>): FailoverGuarantee;

@@ -4,14 +4,7 @@ import { type RequestCapacity, withWorkerSizing, WORKER_TOTAL_FILE } from "../ca
 import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
 import { DATA_FOLDER_SECTIONS_PATH, GUARD_DATA_FOLDER_LUA, renderDataFolderList } from "./dataFolders";
 import { JOIN_HEADERS_LUA } from "./longHeaders";
-import {
-  checkPhpSetting,
-  PHP_INI_ENVIRONMENT,
-  DEFAULT_UPLOAD_LIMIT,
-  PHP_INI_PATH,
-  renderPhpIni,
-  renderPoolSettings,
-} from "./phpSettings";
+import { checkPhpSetting, PHP_INI_ENVIRONMENT, PHP_INI_PATH, renderPhpIni, renderPoolSettings } from "./phpSettings";
 import { PLAIN_FILES_LUA } from "./plainFiles";
 import { PREPEND_POOL_SETTINGS, renderPrependFile, storesSessions } from "./prependFile";
 import { APACHE_HOOKS_PATH, renderApacheConfig } from "./renderApacheConfig";
@@ -76,21 +69,6 @@ KillMode=mixed
   renderEnvironment: ({ phpSettings }) => (phpSettings ? PHP_INI_ENVIRONMENT : ""),
   countConnectionsPerWorker: (options) => (storesSessions(options) ? 2 : 1),
   checkSetting: checkPhpSetting,
-  changedDefaults: [
-    {
-      path: FPM_CONFIG,
-      before: /^(?!.*upload_max_filesize).*\[global\]/s,
-      after: /upload_max_filesize/,
-      message: `PHP: the default upload limit is now ${DEFAULT_UPLOAD_LIMIT}; \`phpSettings: { upload_max_filesize: 2M, post_max_size: 8M }\` restores Debian's limits`,
-    },
-    {
-      path: APACHE_CONFIG,
-      before: /^(?!.*guard_scripts).*ServerRoot/s,
-      after: /guard_scripts/,
-      message:
-        "PHP: Apache now refuses to send PHP source such as `.inc` and `.php.bak` files, and runs no script in a subfolder whose `.htaccess` turns PHP off; remove that line to run them",
-    },
-  ],
   heldPackages: ["^php", "^apache2", "^libapache2-"],
   sampleAppFiles: ["index.php"],
 };

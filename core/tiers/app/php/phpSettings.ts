@@ -7,7 +7,7 @@ type PhpSettings = Readonly<Record<string, string | number | boolean>>;
 export const PHP_INI_PATH = "/etc/app/php.ini";
 /** The line of app.env that makes PHP read {@link PHP_INI_PATH}. The leading `:` keeps Debian's conf.d folder. */
 export const PHP_INI_ENVIRONMENT = "PHP_INI_SCAN_DIR=:/etc/app\n";
-export const DEFAULT_UPLOAD_LIMIT = "64M";
+const DEFAULT_UPLOAD_LIMIT = "64M";
 
 const MIB = 1024 ** 2;
 /** The part of a request body that is reserved for the form fields sent with an upload. */

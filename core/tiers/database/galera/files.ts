@@ -11,7 +11,7 @@ export const MARIADB_STARTUP_CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.c
 /** The path of the option file with `database.settings`; see node/galera-options.sh. */
 export const MARIADB_OPTIONS_FILE = "/etc/mysql/mariadb.conf.d/63-ha-cluster-settings.cnf";
 
-export const MARIADB_DROP_IN = "/etc/systemd/system/mariadb.service.d/ha-cluster.conf";
+const MARIADB_DROP_IN = "/etc/systemd/system/mariadb.service.d/ha-cluster.conf";
 
 /** The paths of MariaDB's certificate authority and node certificate files; see node/galera-tls.sh. */
 const TLS_PATHS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };

@@ -7,7 +7,6 @@ import { DATABASE_TLS_SETTING } from "../tls";
 import { MARIADB_DUMP } from "./dump";
 import {
   GALERA_STATIC_UNIT_FILES,
-  MARIADB_DROP_IN,
   MARIADB_OPTIONS_FILE,
   MARIADB_STARTUP_CONFIG,
   renderGaleraFiles,
@@ -49,22 +48,6 @@ export const galera: DatabaseEngine = {
     Math.max(DEFAULT_IDLE_SECONDS, Number(wait_timeout), Number(interactive_timeout)),
   serverSettingRules: MARIADB_SETTING_RULES,
   serverSettingsPath: MARIADB_OPTIONS_FILE,
-  changedDefaults: [
-    {
-      path: MARIADB_DROP_IN,
-      before: /^(?!.*galera-sizes)./s,
-      after: /galera-sizes/,
-      message:
-        "MariaDB: the buffer pool, redo log and connection limit now follow the server's size, without a restart; `database.settings: { innodb_buffer_pool_size: 128M, innodb_log_file_size: 96M, max_connections: 151 }` restores the earlier sizes",
-    },
-    {
-      path: SLOW_QUERY_UNIT.path,
-      before: /^$/,
-      after: /./,
-      message:
-        "MariaDB: slow queries now go to `ha-cluster logs --slow-queries`, and the write-set cache follows the disk's size from the next restart, such as by `ha-cluster patch`; `database.settings: { slow_query_log: false }` and `database.writeSetCache: 128` restore the earlier values",
-    },
-  ],
   settingDefinitions: {
     tls: DATABASE_TLS_SETTING,
     enforceInnodb: {

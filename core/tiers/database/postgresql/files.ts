@@ -27,7 +27,7 @@ const ETCD_TLS_FOLDER = readPath("ETCD_TLS_FOLDER");
 /** The lowest `ttl` that current Patroni releases accept. */
 export const PATRONI_MIN_TTL = 20;
 
-export const POSTGRESQL_SCRIPT_SETTINGS = "/etc/ha-cluster/postgresql";
+const POSTGRESQL_SCRIPT_SETTINGS = "/etc/ha-cluster/postgresql";
 /** The path of the file with `database.settings`; see node/postgresql-parameters.sh. */
 export const POSTGRESQL_PARAMETERS_FILE = "/etc/ha-cluster/postgresql-settings.conf";
 /** node/postgresql-config.sh generates Patroni's configuration file from this one. */

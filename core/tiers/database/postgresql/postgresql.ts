@@ -10,7 +10,6 @@ import {
   PATRONI_MIN_TTL,
   PATRONI_UNIT,
   POSTGRESQL_PARAMETERS_FILE,
-  POSTGRESQL_SCRIPT_SETTINGS,
   POSTGRESQL_PORTS,
   renderPostgresqlFiles,
   type PostgresqlSettings,
@@ -39,29 +38,6 @@ export const postgresql: DatabaseEngine = {
   getIdleSeconds: () => Infinity,
   serverSettingRules: POSTGRESQL_SETTING_RULES,
   serverSettingsPath: POSTGRESQL_PARAMETERS_FILE,
-  changedDefaults: [
-    {
-      path: POSTGRESQL_SCRIPT_SETTINGS,
-      before: /^(?!.*SLOW_QUERY_TIME)./s,
-      after: /SLOW_QUERY_TIME/,
-      message:
-        "PostgreSQL: memory settings now follow the server's size, and slow queries are logged, without a restart; shared_buffers waits for the next `ha-cluster patch`; `database.settings: { shared_buffers: 128MB, effective_cache_size: 4GB, maintenance_work_mem: 64MB, work_mem: 4MB, log_min_duration_statement: -1 }` restores the earlier values",
-    },
-    {
-      path: POSTGRESQL_SCRIPT_SETTINGS,
-      before: / ttl=8 /,
-      after: / ttl=20 /,
-      message:
-        "PostgreSQL: an unresponsive primary is replaced after 20 s, to avoid false failovers; `database.leaderTtl: 8` restores the earlier 8 s",
-    },
-    {
-      path: POSTGRESQL_SCRIPT_SETTINGS,
-      before: /^SETTINGS=(?!.*failsafe_mode=true)/m,
-      after: /failsafe_mode=true/,
-      message:
-        "PostgreSQL: the primary keeps accepting writes without etcd while it reaches all standbys; `database.failsafe: false` demotes it as before",
-    },
-  ],
   settingDefinitions: {
     tls: DATABASE_TLS_SETTING,
     strict: {

@@ -1,6 +1,5 @@
 import { renderSystemdSandbox } from "../../../base/confinement";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import type { ChangedDefault } from "../../changedDefault";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../daemon";
 import type { DatabaseCluster } from "../cluster";
 import type { DatabaseEngine } from "../engine";
@@ -14,14 +13,6 @@ export const DISK_RESERVE_DAEMON: Daemon = {
   configPaths: NO_CONFIG_FILES_PATTERN,
   configLoadedAtStartOf: "main",
   requiresFile: UNIT_PATH,
-};
-
-export const DISK_RESERVE_CHANGED_DEFAULT: ChangedDefault = {
-  path: UNIT_PATH,
-  before: /^$/,
-  after: /^(?!.*RESERVE=0\n)./s,
-  message:
-    "database: writes now fail while a server has less than 5% of its disk left (768 MiB to 5 GiB); `database.diskReserve: 0` turns that off",
 };
 
 /** Renders the unit of node/reserve-watch.pl. Changing it restarts only that script. */

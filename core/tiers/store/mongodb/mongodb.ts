@@ -1,7 +1,7 @@
 import { docs, wholeNumber } from "../../../base/fields";
 import { file } from "../../../base/file";
 import { renderSystemdSandbox } from "../../../base/confinement";
-import { type Store, STORE_SETTINGS_FILE } from "../store";
+import { type Store } from "../store";
 import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor";
 import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup";
 
@@ -65,15 +65,6 @@ export const mongodb: Store<typeof MONGODB_SETTING_SCHEMAS> = {
   renderConfigFiles: (_, address, memberAddresses) => [
     file(`${CONFIG_DIRECTORY}/mongod.conf`, renderMongodConfig(address, memberAddresses)),
     file("/etc/systemd/system/mongod.service", SYSTEMD_UNIT_TEXT),
-  ],
-  changedDefaults: [
-    {
-      path: STORE_SETTINGS_FILE,
-      before: /^DOWN_AFTER=2000$/m,
-      after: /^DOWN_AFTER=10000$/m,
-      message:
-        "MongoDB: an unresponsive primary is replaced after 10 s, to avoid false failovers; `stores.mongodb.downAfter: 2000` restores the earlier 2 s",
-    },
   ],
   daemons: [
     {

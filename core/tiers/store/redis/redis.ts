@@ -75,15 +75,6 @@ export const redis: Store<typeof REDIS_SETTING_SCHEMAS> = {
       renderRedisSystemdUnit("server", `${DATA_DIRECTORY}/redis.conf`, downAfter + 4000),
     ),
   ],
-  changedDefaults: [
-    {
-      path: SENTINEL_CONFIG,
-      before: /down-after-milliseconds writer 1000$/m,
-      after: /down-after-milliseconds writer 5000$/m,
-      message:
-        "Redis: an unresponsive primary is replaced after 5 s, so that a slow command causes no failover; `stores.redis.downAfter: 1000` restores the earlier 1 s",
-    },
-  ],
   daemons: [
     {
       unit: "redis-server.service",

@@ -5,10 +5,7 @@ import { warnTooManyDatabaseConnections } from "../../../../../core/plan/lint/co
 import { createPlan } from "../../../../../core/plan/plan";
 import { summarizeChange } from "../../../../support/summarizeChange";
 import { dualStack, type RawStack, specOf } from "../../../../support/specs";
-import { stateOf, toConfigs, toBundles } from "../../../../support/state";
 import { minimalStoreConfig } from "../../../../support/vendors";
-import { describeChangedDataDefaults } from "../../../../../core/state/legacy/changedDefaults";
-import { parseDeployedState } from "../../../../../core/state/parseState";
 
 const planOf = (keys: RawStack) => createPlan(specOf(dualStack(keys)));
 
@@ -37,7 +34,7 @@ test("the preview announces that a setting may restart the database", () => {
   }
 });
 
-test("moving to the default timers restarts nothing, and the preview names the keys that restore the old ones", () => {
+test("moving to the default timers restarts nothing", () => {
   const mongodb = minimalStoreConfig("mongodb");
   const summary = summarizeChange(
     dualStack({
@@ -47,23 +44,6 @@ test("moving to the default timers restarts nothing, and the preview names the k
     dualStack({ database: { engine: "postgresql" }, stores: { redis: {}, mongodb } }),
   );
   assert.doesNotMatch(summary, /restart/);
-  assert.deepEqual(summary.match(/`.*`/g)?.sort(), [
-    "`database.failsafe: false`",
-    "`database.idleTimeout: 600`",
-    "`database.leaderTtl: 8`",
-    "`stores.mongodb.downAfter: 2000`",
-    "`stores.redis.downAfter: 1000`",
-  ]);
-});
-
-test("the preview announces MariaDB's automatic sizes only to clusters that lack them", () => {
-  const deployed = parseDeployedState(stateOf(planOf({})));
-  const describeWithout = (line: RegExp) => {
-    const bundles = { "db-dc1": deployed.configs["db-dc1"]!.bundle.replace(line, "") };
-    return describeChangedDataDefaults({ ...deployed, configs: toConfigs(bundles) }, toBundles(deployed)).join();
-  };
-  assert.match(describeWithout(/.*galera-sizes.*/), /innodb_buffer_pool_size: 128M/);
-  assert.equal(describeWithout(/.*galera-guard.sh start/), "");
 });
 
 test("workers count toward the connection limit", () => {

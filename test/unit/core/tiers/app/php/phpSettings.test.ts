@@ -3,8 +3,7 @@ import { test } from "node:test";
 import { validate } from "../../../../../../core/config/validate";
 import { createPlan } from "../../../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../../../support/specs";
-import { stateOf, toConfigs, toBundles } from "../../../../../support/state";
-import { describeChangedDataDefaults } from "../../../../../../core/state/legacy/changedDefaults";
+import { stateOf } from "../../../../../support/state";
 import { parseDeployedState } from "../../../../../../core/state/parseState";
 
 const SERVER = "app-dc1-1";
@@ -35,15 +34,4 @@ test("PHP's and Apache's request body limits follow the upload limit", () => {
       deploy(settings).configs[SERVER]!.bundle.match(/(?<=LimitRequestBody |post_max_size\]? = ")\w+/g),
       expected,
     );
-});
-
-test("the preview announces the new PHP upload limit, unless the stack file sets one", () => {
-  const current = deploy();
-  const old = {
-    ...current,
-    configs: toConfigs({ [SERVER]: current.configs[SERVER]!.bundle.replaceAll(/php_value.*/g, "") }),
-  };
-  assert.match(describeChangedDataDefaults(old, toBundles(current)).join(), /upload_max_filesize: 2M/);
-  assert.deepEqual(describeChangedDataDefaults(old, toBundles(deploy({ upload_max_filesize: "2M" }))), []);
-  assert.deepEqual(describeChangedDataDefaults(current, toBundles(deploy({ memory_limit: "1G" }))), []);
 });
