@@ -39,7 +39,7 @@ export function collectSharedFileContents(samples: SampleAppFiles): ScriptsWithR
     filesByOwner[`database/${name}`] = [...common, ...renderAutoUpgradeExclusions(heldPackages, services)];
   for (const [name, { capacity, renderConfigFiles: files, defaultCommand: command }] of Object.entries(RUNTIMES))
     filesByOwner[`app-server/${name}`] = [
-      ...files({ capacity, port: DEFAULT_APP_PORT }),
+      ...files({ capacity, port: DEFAULT_APP_PORT, serversNamed: "app" }).filter(({ text }) => text !== ""),
       ...renderProxyFiles({ runtime: name, capacity, command, proxy: HAPROXY_TIMERS }),
       ...renderSampleAppFiles(name, samples),
     ];
