@@ -9,7 +9,7 @@ import { removeLeftovers } from "../harness/leftovers";
 import { cluster, lab, openTestStack, runCli, runCliOrFail, stackFile } from "../harness/support";
 import { Verifier } from "../harness/verifier";
 import { checkOutRelease } from "../upgrades/checkOutRelease";
-import { prepareBackups } from "../upgrades/testUpgradeFrom";
+import { patchDatabases, prepareBackups } from "../upgrades/testUpgradeFrom";
 
 const RELEASE = "a8e81376";
 const REDIS_SERVERS = ["redis-dc1", "redis-dc2", "redis-dc3"];
@@ -56,7 +56,9 @@ describe(`moving PostgreSQL and Redis, built by ${RELEASE}, to Debian 13`, () =>
     await callRedis('store.hset("kept", mapping={n: n * n for n in range(5000)})');
     original = await readChecksums();
     assert.match(original[0]!, /^50000 /);
-    await (await openTestStack(file, folder)).up();
+    stack = await openTestStack(file, folder);
+    await stack.up();
+    await patchDatabases(stack);
     file.set("database.image", "debian-13").set("stores.redis.image", "debian-13");
   });
   after(() => removeLeftovers());

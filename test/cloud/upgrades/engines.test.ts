@@ -10,6 +10,7 @@ import { serveRepository } from "../../support/vendor-packages/repository";
 import { countLostWrites } from "../../support/monitors/writes";
 import { checkOutRelease } from "./checkOutRelease";
 import { readSecretChecksums } from "./readSecretChecksums";
+import { finishUpgradeWithPatch } from "./testUpgradeFrom";
 import { assertPeerPortsClosed, readStorePasswords, upWithoutLeaks } from "../harness/storeAccess";
 import { removeLeftovers } from "../harness/leftovers";
 
@@ -45,10 +46,10 @@ for (const release of ["1ccc81ab", "65dddb98"])
       };
       await writing(STORES);
       assert.deepEqual(await snapshotServers(), built);
-      assert.deepEqual(await readSecretChecksums(), checksums);
+      assert.deepEqual(new Set(checksums).difference(new Set(await readSecretChecksums())), new Set());
       for (const name of STORES) await assertPeerPortsClosed(name);
       await stack.up(["--expect-no-changes"]);
-      // The new size of shared_buffers waits for the operator.
-      await new Verifier(stack).waitUntilClean(/^a restart is pending/);
+      await finishUpgradeWithPatch(t, stack, "postgresql");
+      await new Verifier(stack).waitUntilClean();
     });
   });

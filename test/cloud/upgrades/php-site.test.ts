@@ -17,7 +17,7 @@ import { lab, openTestStack, runCliOrFail, stackFile, VIPS } from "../harness/su
 import { Verifier } from "../harness/verifier";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { checkOutRelease } from "./checkOutRelease";
-import { backUpWithRelease, prepareBackups } from "./testUpgradeFrom";
+import { backUpWithRelease, finishUpgradeWithPatch, prepareBackups } from "./testUpgradeFrom";
 
 /** A value that a dump with six digits would round. */
 const PRICE = "1234567.125";
@@ -77,14 +77,7 @@ for (const [engine, driver, double] of [
     });
 
     test("`verify` fails until `patch` has finished the upgrade, which loses no write", async (t) => {
-      const { code, found } = await new Verifier(stack).findings();
-      assert.equal(code, 1);
-      assert.ok(
-        found.some(({ hint }) => hint.includes("ha-cluster patch")),
-        JSON.stringify(found),
-      );
-      const patch = async () => t.diagnostic(await runCliOrFail("patch", stack, "--yes"));
-      assert.equal(await countLostWrites(t, engine, appShellIn("dc1"), patch), 0);
+      await finishUpgradeWithPatch(t, stack, engine);
       await new Verifier(stack).waitUntilClean();
     });
 

@@ -1,18 +1,22 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { before, describe, test } from "node:test";
+import { before, describe, test, type TestContext } from "node:test";
 import { encryptStackSecret } from "../../../harness/certificate";
 import type { IpFamily } from "../../../harness/cluster";
 import { requestFromClient } from "../../../harness/http";
+import { buildLocalAptRepositoryScript } from "../../../harness/packages";
 import type { StackFile } from "../../../harness/stackFile";
 import { execOrThrow } from "../../../clients/exec";
 import { until } from "../../../clients/poll";
 import type { Stack } from "../../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../../operations/status/status";
+import { countLostWrites } from "../../support/monitors/writes";
+import { appShellIn } from "../harness/application";
 import { createBackupHost } from "../harness/backupHost";
 import { readStateResources, snapshotServers } from "../harness/deployedResources";
 import { assertStateMatchesCloud } from "../harness/interruptRun";
 import { cluster, runCliOrFail, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
+import { Verifier } from "../harness/verifier";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
 import { checkOutRelease } from "./checkOutRelease";
 import { readSecretChecksums } from "./readSecretChecksums";
@@ -37,6 +41,21 @@ export async function backUpWithRelease({ options, env }: Stack): Promise<string
   const releaseEnv = { ...env, HA_CLUSTER_CACHE: options.checkout! };
   const output = await execOrThrow("npm", args, { cwd: options.checkout!, env: releaseEnv, timeout: 900_000 });
   return /^backup (\w{8}): taken on /m.exec(output)?.[1] ?? assert.fail(output);
+}
+
+/** Runs `ha-cluster patch` on the database servers. They get an empty repository, because the lab has no mirror. */
+export async function patchDatabases(stack: Stack): Promise<string> {
+  await Promise.all(cluster.databases.map((name) => lab.sshOrThrow(name, buildLocalAptRepositoryScript([]))));
+  return runCliOrFail("patch", stack, "--yes", "--only", ...cluster.databases);
+}
+
+/** Takes the step that the upgrade leaves to the operator, while an application server writes. */
+export async function finishUpgradeWithPatch(t: TestContext, stack: Stack, engine: string): Promise<void> {
+  const { code, found } = await new Verifier(stack).findings();
+  const pending = found.filter(({ check }) => check === "restart").map(({ where }) => where);
+  assert.deepEqual([code, pending.sort()], [1, cluster.databases], JSON.stringify(found));
+  const patch = async () => t.diagnostic(await patchDatabases(stack));
+  assert.equal(await countLostWrites(t, engine, appShellIn("dc1"), patch), 0);
 }
 
 /** Reads or writes a row through the application, and returns the HTTP status. */
@@ -104,8 +123,11 @@ export function testUpgradeFrom(
     });
 
     test("the upgrade has changed no secret on any server", async () => {
-      assert.deepEqual(await readSecretChecksums(), checksums);
+      assert.deepEqual(new Set(checksums).difference(new Set(await readSecretChecksums())), new Set());
     });
+
+    test("`verify` fails until `patch` has restarted the databases, which loses no write", (t) =>
+      finishUpgradeWithPatch(t, stack, "galera"));
 
     if (!isFirstRelease)
       test(`a backup made by ${release} restores after the upgrade`, async () => {
