@@ -25,9 +25,13 @@ PG_TLS_STAGE_TAG=peer_tls                    # protocol token: the Patroni tag t
 
 postgresql_legacy_tls_stage() { echo none; }
 
+# etcd_ask_without_tls ADDRESS: returns curl's exit code. The peer port answers even without a quorum. ask.sh is
+# unsuitable, because it waits for the connection to close, which that port sometimes delays by seconds.
+etcd_ask_without_tls() { curl -qs --noproxy '*' --max-time 3 "http://$1:2380/version" >/dev/null; }
+
 postgresql_peer_tls_stage() {
     local status=0
-    curl -qs --noproxy '*' --max-time 5 "http://$1:2380/version" >/dev/null || status=$?
+    etcd_ask_without_tls "$1" || status=$?
     case $status in
     0) "$HERE/ask.sh" http "$1" 8008 /patroni 5 2>/dev/null | sed -n "s/.*\"$PG_TLS_STAGE_TAG\": \"\([a-z]*\)\".*/\1\n/p" | grep . || echo legacy ;;
     7 | 28) ;;      # refused, or timed out
@@ -104,7 +108,7 @@ etcd_own_scheme() { if [ "$(pg_tls_stage)" = used ]; then echo https; else echo 
 etcd_scheme() {
     if [ ! -e "$PEER_TLS_STAGE_FILE" ] || [ "$1" = "$(pg_fact NODE)" ] || [ "$(pg_tls_stage)" = none ]; then
         etcd_own_scheme
-    elif "$HERE/ask.sh" http "$1" 2380 /version 2 >/dev/null 2>&1; then
+    elif etcd_ask_without_tls "$1"; then
         echo http
     else
         echo https
