@@ -187,10 +187,13 @@ test("a writable folder's .htaccess selects no handler, but can still protect fi
     assert.deepEqual([htaccess, ...Object.values(await request(paths))], [htaccess, ...Object.values(expected)]);
   };
   await assertResponses("", { "/": "ran" });
-  for (const htaccess of UPLOADED_HANDLERS) await assertWith(htaccess, { "a.php": "403", "a.png": "file", "a.lua": LUA });
+  for (const htaccess of UPLOADED_HANDLERS)
+    await assertWith(htaccess, { "a.php": "403", "a.png": "file", "a.lua": LUA });
   const script = `${RELEASE}/uploads/2027/a.php`;
   await assertWith(`SetEnvIf Host . PHP_ADMIN_VALUE=auto_append_file=${script}`, { missing: "ran" });
-  await assertWith(`RewriteEngine On\nRewriteRule png unix:${FPM_SOCKET_PATH}|fcgi://php${script} [P]`, { "a.png": "403" });
+  await assertWith(`RewriteEngine On\nRewriteRule png unix:${FPM_SOCKET_PATH}|fcgi://php${script} [P]`, {
+    "a.png": "403",
+  });
   await assertWith("<Files *.png>\n  Require all denied\n</Files>", { "a.png": "403", "a.html": "file" });
   await assertWith("Order deny,allow\nDeny from all", { "a.png": "403" });
   await assertWith("RewriteEngine On\nRewriteRule png /config.php [L]", { "a.png": "ran" });
@@ -254,4 +257,17 @@ test("a deployment names the .htaccess lines that Apache cannot apply", async ()
     "cgi/.htaccess: ExecCGI has no effect, because Apache runs no CGI scripts.",
     "cgi/.htaccess: Apache answers 500, because it has no directive SSLRequireSSL.",
   ]);
+});
+
+test("a writable document root runs only the scripts that came with the release", async () => {
+  assertDone(await pushApp(app, { ...NODE, writable: ["public"] }));
+  const release = "/srv/app/releases/open";
+  await writeFiles(app, release, expectAll(["public/index.php", "public/my admin/a.php", "tools/a.php"], SCRIPT));
+  await app.output(`set -e; cd ${release}/public; ln -s ../tools; /opt/ha-cluster/switch-release.sh open
+mkdir new; for folder in . new "my admin"; do cp index.php "$folder/b.php"; done`);
+  const expected = {
+    ...expectAll(["/", "/my%20admin/a.php", "/tools/a.php"], "ran"),
+    ...expectAll(["/b.php", "/new/b.php", "/my%20admin/b.php"], "403"),
+  };
+  assert.deepEqual(await request(Object.keys(expected)), expected);
 });

@@ -88,6 +88,9 @@ test("existing files and uploads in progress are copied in; the application and 
   assert.equal(await requestApp(app, NODE, "/new"), "saved");
   assert.equal(await list(STORED), "early job late new shipped slow");
   assert.equal(await requestApp(app, NODE, "/data/uploads/early"), "uploaded");
+  await app.output(`echo '<?php echo "ran";' >${STORED}/a.php`);
+  assert.match(await app.output(`curl -sI http://${NODE.internal}:${NODE.port}/data/uploads/a.php`), / 403 /);
+  await app.output(`rm ${STORED}/a.php`);
   assert.match(assertDone(await push(node)).stdout, /nothing to change/);
 });
 

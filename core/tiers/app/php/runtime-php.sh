@@ -48,20 +48,22 @@ php_find_in_release() {
     find "$release/" -xdev \( ! -user root -o $APP_WRITABLE \) -prune -o -type f -name "$name" "$@"
 }
 
+# php_adapt_release_settings RELEASE_DIR
 php_adapt_release_settings() {
     local directive="^[[:space:]]*open_basedir[[:space:]]*=[[:space:]]*[\"']?"
     # %{HTTPS} describes Apache's own connection and cannot be set, so the usual redirect to HTTPS would loop.
-    php_find_in_release "$CURRENT_LINK" .htaccess -exec grep -qF '%{HTTPS}' {} \; -exec sed -i 's/%{HTTPS}/%{ENV:CLIENT_HTTPS}/g' {} +
-    php_find_in_release "$CURRENT_LINK" .user.ini -exec grep -qE "$directive" {} \; ! -exec grep -qF "$PHP_OPEN_BASEDIR_ADDITIONS" {} \; \
+    php_find_in_release "$1" .htaccess -exec grep -qF '%{HTTPS}' {} \; -exec sed -i 's/%{HTTPS}/%{ENV:CLIENT_HTTPS}/g' {} +
+    php_find_in_release "$1" .user.ini -exec grep -qE "$directive" {} \; ! -exec grep -qF "$PHP_OPEN_BASEDIR_ADDITIONS" {} \; \
         -exec sed -i -E "/=[[:space:]]*none\b/I! s#($directive)([^[:space:]\"';])#\1$PHP_OPEN_BASEDIR_ADDITIONS:\2#" {} +
 }
 
-# Warns about the lines that Apache cannot apply. The hook runs several times for each release.
+# Warns about the .htaccess lines that Apache cannot apply, once, although the hook runs several times for a release.
 php_prepare_release() {
     local release
     release=$(readlink -e "$1") && [ -e /etc/app/apache.conf ] || return 0
     [ "$release" != "$(cat "$STATE/htaccess-checked" 2>/dev/null)" ] || return 0
     echo "$release" >"$STATE/htaccess-checked"
+    php_adapt_release_settings "$release" # while its writable folders still belong to root
     mkdir -p /run/app
     php_find_in_release "$release" .htaccess -print0 |
         RELEASE=$release LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 SERVER_NAME=view "$HERE/check-htaccess.pl" /etc/app/apache.conf
@@ -75,7 +77,7 @@ php_check_release() {
         echo "The release has no folder $root. Correct appServers.<name>.documentRoot."
         return 1
     fi
-    php_adapt_release_settings
+    php_adapt_release_settings "$CURRENT_LINK"
     for entry in ${root:+"$root/index.php"} public/index.php index.php web/index.php; do
         [ -e "$CURRENT_LINK/$entry" ] || continue
         app_run_in_release_dir /usr/bin/php -l "$entry"

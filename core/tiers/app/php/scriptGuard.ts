@@ -84,6 +84,32 @@ local function is_php_turned_off(r)
   return false
 end
 
+-- If the document root itself is writable, only the release's own scripts run. app-data.py has listed them, each as
+-- "SIGNATURE PATH". A symlink's signature starts with ">".
+local shipped
+local function is_uploaded(r)
+  local release = os.getenv("RELEASE")
+  if not shipped then
+    local file = io.open(release .. "/.ha-cluster-shipped")
+    shipped = file and "\n" .. file:read("a") .. "\n" or ""
+    if file then file:close() end
+  end
+  local function find_signature(path)
+    local name = path:sub(#release + 2):gsub("[^%w_.~/-]", function(byte) return ("%%%02X"):format(byte:byte()) end)
+    local at = shipped:find(" " .. name .. "\n", 1, true)
+    if not at then return nil end
+    return shipped:sub(math.max(1, at - 4096), at - 1):match(".*\n(.*)")
+  end
+  if not find_signature(r.document_root) then return false end
+  local path = r.filename
+  while #path > #r.document_root do
+    local signature = find_signature(path)
+    if signature then return path ~= r.filename and not signature:find("^>") end
+    path = path:match("^(.*)/")
+  end
+  return true
+end
+
 local function refuse(r, reason)
   r:warn("Refused " .. r.filename .. ": " .. reason)
   return 403
@@ -124,8 +150,9 @@ function guard_scripts(r)
   local is_selected = is_php_selected(r)
   if not is_selected and ASSET_EXTENSIONS[name:match("%.(%w+)$")] then return prepare_plain_file(r) end
   if is_selected and is_script(name) then
-    if not is_php_turned_off(r) then return run_script(r) end
-    return refuse(r, "a .htaccess file turns PHP off for its folder")
+    if is_php_turned_off(r) then return refuse(r, "a .htaccess file turns PHP off for its folder") end
+    if is_uploaded(r) and is_file(r, path) then return refuse(r, "the release did not bring this script") end
+    return run_script(r)
   end
   if not is_file(r, path) then return apache2.DECLINED end
   local head = read_file(path, 128)
