@@ -160,7 +160,10 @@ export class BackupSite extends BackupHostFixture {
     method = "dump",
   ): Promise<string> {
     const pack = `git archive ${EARLIER_RELEASES[release]} core/scripts/push core/tiers/backup core/tiers/database | base64`;
-    const script = `mkdir -p /opt/${release} && cd /opt/${release} && base64 -d | tar -x --transform 's|.*/||' --wildcards '*.sh' '*.pl' &&
+    // Before 0.3.0, the scripts sent no client certificate, which a new PostgreSQL cluster requires.
+    const certificate = "/etc/patroni/ha-cluster-tls/node.pem";
+    const script = `export PGSSLCERT=${certificate} PGSSLKEY=${certificate}
+mkdir -p /opt/${release} && cd /opt/${release} && base64 -d | tar -x --transform 's|.*/||' --wildcards '*.sh' '*.pl' &&
 sed 's/^METHOD=.*/METHOD=${method}/' ${BACKUP_SETTINGS_FILE} >settings &&
 sed -i "s|^BACKUP_SETTINGS=.*|BACKUP_SETTINGS=$PWD/settings|" backup-repository.sh && chmod +x * && ./backup.sh ${args}`;
     return assertDone(await this.machine(node).run(script, await execOrThrow("sh", ["-c", pack], { cwd: ROOT })))

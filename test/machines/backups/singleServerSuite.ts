@@ -94,7 +94,11 @@ BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT; DO SLEEP(2);
 system ${check}
 SQL`;
       assert.match(await onServer(`${checkWhileLocked}\ncat /run/answer`), /not synced: Donor/);
-      await target.waitUntilServing();
+      await until(
+        "the node to be synced again",
+        () => runBackupScript("part"),
+        (flags) => flags.includes("writer"),
+      );
       const wrapper = "/usr/local/bin/mariadb-backup";
       await target.cluster.servers[0]!.run(
         `install /dev/stdin ${wrapper}`,
