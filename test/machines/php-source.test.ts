@@ -262,12 +262,12 @@ test("a deployment names the .htaccess lines that Apache cannot apply", async ()
 test("a writable document root runs only the scripts that came with the release", async () => {
   assertDone(await pushApp(app, { ...NODE, writable: ["public"] }));
   const release = "/srv/app/releases/open";
-  await writeFiles(app, release, expectAll(["public/index.php", "public/my admin/a.php", "tools/a.php"], SCRIPT));
+  await writeFiles(app, release, expectAll(["public/index.php", "public/café/a.php", "tools/a.php"], SCRIPT));
   await app.output(`set -e; cd ${release}/public; ln -s ../tools; /opt/ha-cluster/switch-release.sh open
-mkdir new; for folder in . new "my admin"; do cp index.php "$folder/b.php"; done`);
+mkdir new; for folder in . new café; do cp index.php "$folder/b.php"; done`);
   const expected = {
-    ...expectAll(["/", "/my%20admin/a.php", "/tools/a.php"], "ran"),
-    ...expectAll(["/b.php", "/new/b.php", "/my%20admin/b.php"], "403"),
+    ...expectAll(["/", "/caf%C3%A9/a.php", "/tools/a.php"], "ran"),
+    ...expectAll(["/b.php", "/new/b.php", "/caf%C3%A9/b.php"], "403"),
   };
   assert.deepEqual(await request(Object.keys(expected)), expected);
 });
