@@ -4,7 +4,7 @@ import { type DeploySession, DeployStepError } from "./deploySession";
 
 /** Marks the lines of a server script's output that are shown even if its step succeeds. */
 const WARNING_PREFIX = "warning: ";
-/** Marks the output of a running build; see follow_build_output in prepare-release.sh. */
+/** Marks the output of a running build; see follow_release_build_output in prepare-release.sh. */
 const BUILD_OUTPUT_PREFIX = "| ";
 /** Well below the connections that a server's app-release.socket accepts. */
 const MAX_PARALLEL_COPIES = 10;

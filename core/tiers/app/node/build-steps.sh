@@ -35,7 +35,7 @@ run_build_step() {
     run_release_script "$script" "$APP_ROOT/$path" --unit app-build -p CPUWeight=20 -p OOMScoreAdjust=500 \
         -p Group="$APP_HELPER_GROUP" -p BindPaths="$copy:$APP_ROOT/$path $home:$BUILD_HOME" --setenv HOME="$BUILD_HOME" \
         "$@" >"$INCOMING/build-errors" &
-    follow_build_output $! "$STATE/${script##*/}.log"
+    follow_release_build_output $! "$STATE/${script##*/}.log"
     wait $! || fail "the build failed, so $path was not activated:
 $(cat "$INCOMING/build-errors")$([ "$script" = "$BUILD_SCRIPT" ] || explain_install_step)"
 }

@@ -13,7 +13,7 @@ DEPENDENCY_CACHE=$HOME/dependencies
 
 is_installing() { [ -n "${IS_INSTALLING-}" ]; }
 
-# follow_build_output shows a line with this prefix as a warning.
+# follow_release_build_output shows a line with this prefix as a warning.
 warn_deployer() { ! is_installing || echo "ha-cluster warning: $*"; }
 
 # warn_about_lock_files USED FILE…: names each FILE that exists but is not the one in use.

@@ -72,9 +72,9 @@ pack_release_source() {
     fi
 }
 
-# follow_build_output PID LOG: prints the build's lines until that process exits. Their prefix is a protocol token; see
+# follow_release_build_output PID LOG: prints the build's lines until that process exits. Their prefix is a protocol token; see
 # rollOutRelease.ts. This polls a file, so a slow or lost connection cannot disturb the build.
-follow_build_output() {
+follow_release_build_output() {
     local output="$INCOMING/script-output" shown=0 count is_running=yes
     while [ -n "$is_running" ] && [ "$shown" -lt $BUILD_OUTPUT_MAX_LINES ]; do
         sleep 0.3

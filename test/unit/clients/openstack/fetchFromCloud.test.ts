@@ -139,7 +139,9 @@ test("neither the token nor the password follows a redirect to another origin", 
   const origin = `http://127.0.0.1:${await listenOnLoopback(other)}`;
   const { session } = await startCloud(t, ({ url, headers }, response) => {
     const Location = { "/moved": "/ports", "/twice": "/away", "/away": `${origin}/ports` }[url!];
-    response.writeHead(Location ? 307 : 200, Location ? { Location } : {}).end(`["${String(headers["x-auth-token"])}"]`);
+    response
+      .writeHead(Location ? 307 : 200, Location ? { Location } : {})
+      .end(`["${String(headers["x-auth-token"])}"]`);
   });
   const refusal = new RegExp(`redirects to ${origin}, `);
   assert.deepEqual(await session.read("network", "moved"), ["t"]);

@@ -4,7 +4,7 @@ import { computeMinMedianMax, formatMarkdownTable } from "./report";
 
 /*
  * Compares the response time of a PHP page whose session is in the database with that of the same page with PHP's files.
- * Usage, as root: npm run bench:php-sessions -- [ENGINE…]
+ * Usage, as root: npm run bench:sessions -- [ENGINE…]
  */
 
 const ROUNDS = 5;
