@@ -33,7 +33,11 @@ export const AREAS: Record<string, { description: string; minutes: number }> = {
   secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 11 },
   interruptions: { description: "Randomly interrupted builds, replacements and `destroy`", minutes: 13 },
   recovery: { description: "Lost connections, state, ports and databases", minutes: 37 },
-  upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 95 },
+  upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 65 },
+  "latest-upgrade": {
+    description: "The move from 0.3.0 to TLS between databases, and a PHP site on both engines",
+    minutes: 35,
+  },
   "bare-image": { description: "Building clusters from an image without their packages", minutes: 25 },
   "debian-13": { description: "Moving a cluster to Debian 13, and its /tmp in memory", minutes: 55 },
   examples: { description: "The demo, the installed package and the example applications", minutes: 33 },

@@ -16,8 +16,8 @@ import { removeLeftovers } from "../harness/leftovers";
 import { lab, openTestStack, runCliOrFail, stackFile, VIPS } from "../harness/support";
 import { Verifier } from "../harness/verifier";
 import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { checkOutRelease } from "./checkOutRelease";
-import { backUpWithRelease, finishUpgradeWithPatch, prepareBackups } from "./testUpgradeFrom";
+import { checkOutRelease } from "../upgrades/checkOutRelease";
+import { backUpWithRelease, finishUpgradeWithPatch, prepareBackups } from "../upgrades/testUpgradeFrom";
 
 /** A value that a dump with six digits would round. */
 const PRICE = "1234567.125";
