@@ -19,6 +19,7 @@ export function applyConfigVariant(file: ConfigFile, variant: ConfigVariant): Co
     case "base":
       return file;
     case "full":
+      if (file.path.endsWith(".lua")) return { ...file, text: `${file.text}-- ${BENCHMARK_COMMENT}\n` };
       return {
         ...file,
         text: COMMENTLESS_FILES.test(file.path) ? withLastLineTwice(file.text) : `${file.text}${BENCHMARK_COMMENT}\n`,

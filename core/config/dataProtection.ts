@@ -7,7 +7,7 @@ type RawConfig = Record<string, unknown>;
 export const NONE = "none";
 
 const readMonitoring = ({ monitoring }: RawConfig): RawConfig =>
-  monitoring instanceof Object ? { ...monitoring } : {};
+  typeof monitoring === "object" ? { ...monitoring } : {};
 
 /** Removes `backup: none` and `monitoring.alerts: none`, which build the same cluster as no key. */
 export function omitDeclinedKeys(raw: RawConfig): RawConfig {

@@ -52,6 +52,12 @@
       notify: keepalived
       tags: keepalived
 
+    - name: draining.lua
+      ansible.builtin.copy:
+        src: "{{ tree }}/etc/haproxy/draining.lua"
+        dest: /etc/haproxy/draining.lua
+        mode: "0644"
+
     - name: haproxy.cfg
       ansible.builtin.copy:
         src: "{{ tree }}/etc/haproxy/haproxy.cfg"

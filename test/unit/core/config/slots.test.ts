@@ -167,8 +167,12 @@ function changedServerIdentifiers(before: Plan, after: Plan): string[] {
   const relays = [before, after].flatMap((each) =>
     each.loadBalancers.flatMap(({ relay }) => [relay.self, ...relay.peers]),
   );
+  const backendServers = [before, after].flatMap((each) =>
+    each.loadBalancers[0]!.haproxy.backends.flatMap(({ servers }) => servers),
+  );
   return others
     .flatMap((node) => [
+      ...backendServers.flatMap(({ address, cookie }) => (address === node.internal && cookie ? [cookie] : [])),
       node.id,
       node.hostname,
       node.internal,
@@ -183,7 +187,7 @@ function changedServerIdentifiers(before: Plan, after: Plan): string[] {
 /**
  * Returns the lines of `text` that are missing from `other` and mention no added or removed server. Those servers are
  * stripped from lists before comparing. Two expected differences are ignored: the databases' `backup` flag, which
- * changes when the writer is removed, and the per-client limit, which depends on the number of servers.
+ * changes when the writer is removed, and the numbers that depend on how many servers a backend has.
  */
 function findUnexpectedLines(text: string, other: string, words: string[]): string[] {
   if (text === other) return [];
@@ -191,7 +195,10 @@ function findUnexpectedLines(text: string, other: string, words: string[]): stri
   const bare = (line: string): string =>
     line
       .replaceAll(named, "")
-      .replaceAll(/ backup\b|(?<=sc1_conn_cur gt )\d+|dup to +device "ha-relay"|(?: : |[\s,{}"])+/g, "");
+      .replaceAll(
+        / backup\b|(?<=sc1_conn_cur gt |srv_id |nbsrv eq )\d+|dup to +device "ha-relay"|(?: : |[\s,{}"])+/g,
+        "",
+      );
   const [lines, otherLines] = [text.split("\n"), other.split("\n")];
   // Most lines are identical, and need not go through the slow expressions.
   return subtractLines(subtractLines(lines, otherLines), subtractLines(otherLines, lines), bare).filter(

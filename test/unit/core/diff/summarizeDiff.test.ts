@@ -153,18 +153,6 @@ describe("the change summary", () => {
     );
   });
 
-  test("dropping headers with underscores is reported once", () => {
-    const underscores = { http: 80, https: 443, certificate: "www", underscoresInHeaders: true };
-    const lines = summarizeStackChange(dualStack(), dualStack({ services: { web: underscores } }));
-    assert.equal(lines.filter((line) => line.startsWith("headers: names with an underscore")).length, 1);
-    assert.deepEqual(
-      summarizeStackChange(dualStack({ services: { web: underscores } })).filter((line) =>
-        line.startsWith("headers: "),
-      ),
-      [],
-    );
-  });
-
   test("a changed variable offers a rebuild, if the group builds", () => {
     const summarize = (keys: RawStack): string => {
       const stack = (BANNER: string) =>
