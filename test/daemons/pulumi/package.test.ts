@@ -86,7 +86,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
     const read = () =>
       ["package.json", "Pulumi.yaml", "Pulumi.acme.yaml"].map((name) => readFileSync(join(project, name), "utf8"));
     const files = read();
-    assert.match(files[0]!, /"ha-cluster": "file:/);
+    assert.match(files[0]!, /"ha-cluster": ?"file:/);
     const { code, stderr } = await runInstalled(project, ["init", "--stack", "acme"], env);
     assert.equal(code, 1);
     assert.match(stderr, /already contains Pulumi\.acme\.yaml\. Choose another name/);
