@@ -191,7 +191,7 @@ test("a new server runs no job until its peers list it", async () => {
   const added = await bootMember();
   await deploy(added, { tick });
   assert.notEqual((await waitForNextTick()).machine.name, added.name);
-  await waitForOutput(added, "journalctl -u app-job-tick", /do not list it as a member/);
+  await waitForOutput(added, "journalctl -u app-job-tick", /do not list this one as a member/);
 });
 
 test("an occurrence during a rolling release runs once", async () => {
