@@ -214,7 +214,7 @@ test("the last healthy server cannot be drained, and `ready` survives a restart"
 test("a push that removes a server waits for that server's open requests", async (context) => {
   const { by, bodies } = await holdRequestOnFirstApp(context);
   const [machine, text] = by === "lb1" ? [lb1, renderBalancerBundles()[0]] : [lb2, renderBalancerBundles()[1]];
-  const without = text.replaceAll(new RegExp(`^ +server ${FIRST_APP} .*\n`, "gm"), "");
+  const without = text.replaceAll(new RegExp(`^ +(use-)?server ${FIRST_APP} .*\n`, "gm"), "");
   let over = false;
   const push = machine.push("load-balancer", "files", without).finally(() => (over = true));
   await until(
