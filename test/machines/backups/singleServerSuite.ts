@@ -99,12 +99,12 @@ SQL`;
         () => runBackupScript("part"),
         (flags) => flags.includes("writer"),
       );
-      const wrapper = "/usr/local/bin/mariadb-backup";
+      const wrapper = "/usr/bin/mariadb-backup";
       await target.cluster.servers[0]!.run(
-        `install /dev/stdin ${wrapper}`,
-        `#!/bin/sh\n${checkWhileLocked}\nexec /usr/bin/mariadb-backup "$@"\n`,
+        `rm /run/answer && mv ${wrapper} ${wrapper}.real && cat >${wrapper} && chmod +x ${wrapper}`,
+        `#!/bin/sh\n${checkWhileLocked.replace("mariadb", "mariadb >&2")}\nexec ${wrapper}.real "$@"\n`,
       );
-      await runBackupScript("now").finally(() => onServer(`rm ${wrapper}`));
+      await runBackupScript("now").finally(() => onServer(`mv ${wrapper}.real ${wrapper}`));
       assert.match(await onServer("cat /run/answer"), /^synced$/m);
     });
 
