@@ -1,14 +1,14 @@
 import type { z } from "zod";
-import type { stackFileSchema } from "./core/config/schema/stackFile";
-import runProgram from "./index";
-import type { ClusterOutputs } from "./program/declareCluster";
-import { failUnfinishedRun } from "./program/failUnfinishedRun";
+import type { stackFileSchema } from "./core/config/schema/stackFile.ts";
+import runProgram from "./index.ts";
+import type { ClusterOutputs } from "./program/declareCluster.ts";
+import { failUnfinishedRun } from "./program/failUnfinishedRun.ts";
 
 // On import, because a program can also stall before it declares its cluster.
 failUnfinishedRun();
 
-export { HaCluster, type HaClusterOptions } from "./program/haCluster";
-export type { HaClusterArgs } from "./program/haClusterArgs";
+export { HaCluster, type HaClusterOptions } from "./program/haCluster.ts";
+export type { HaClusterArgs } from "./program/haClusterArgs.ts";
 export type { ClusterOutputs };
 
 /** The `ha-cluster:*` keys of a stack file, without the `ha-cluster:` prefix. docs/configuration.md describes them. */

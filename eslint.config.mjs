@@ -10,8 +10,8 @@ const LAYERS = [
   "clients",
   "core/diff",
   "core/state",
-  "core/scripts",
-  "core/render",
+  "core/push",
+  "core/push/render",
   "core/secrets",
   "core/plan",
   "core/config",
@@ -19,9 +19,9 @@ const LAYERS = [
   "core/base",
 ];
 
-/** The index in LAYERS of the layer that contains a path, or -1. A tier's render/ folder belongs to core/render. */
+/** The index in LAYERS of the layer that contains a path, or -1. A tier's render/ folder belongs to core/push/render. */
 function findLayer(path) {
-  const folder = `${relative(import.meta.dirname, path)}/`.replace(/^core\/tiers\/\w+\/render\//, "core/render/");
+  const folder = `${relative(import.meta.dirname, path)}/`.replace(/^core\/tiers\/\w+\/render\//, "core/push/render/");
   return LAYERS.findIndex((layer) => folder.startsWith(`${layer}/`));
 }
 

@@ -1,8 +1,8 @@
 import { basename, dirname, extname } from "node:path";
-import type { Problem } from "../core/config/problems";
-import type { AppOptions } from "../core/tiers/app/options";
-import { escapeGitPattern, listIgnoredPaths, listParents } from "./listIgnoredPaths";
-import { createPathMatcher } from "./listReleasePaths";
+import type { Problem } from "../core/config/problems.ts";
+import type { AppOptions } from "../core/tiers/app/options.ts";
+import { escapeGitPattern, listIgnoredPaths, listParents } from "./listIgnoredPaths.ts";
+import { createPathMatcher } from "./listReleasePaths.ts";
 
 const LIBRARY_FOLDER = /(^|\/)(vendor|node_modules)\/$/;
 const BUILD_FOLDER = /(^|\/)(dist|build|out|target|assets|packs|staticfiles|_site|\.next|\.output)\/$/;

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { pipeline, type Readable } from "node:stream";
-import { forwardSignalsTo, areSignalHandlersInstalled, interruptSignal } from "./interruption";
+import { forwardSignalsTo, areSignalHandlersInstalled, interruptSignal } from "./interruption.ts";
 
 export interface ExecResult {
   code: number;

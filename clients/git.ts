@@ -1,8 +1,8 @@
 import { hostname, userInfo } from "node:os";
-import type { MissingGitHistory } from "../core/diff/checkOverwrite";
-import { exec } from "./exec";
-import { PACKAGE_VERSION } from "./project";
-import type { RunAuthor } from "../core/state/inventory";
+import type { MissingGitHistory } from "../core/diff/checkOverwrite.ts";
+import { exec } from "./exec.ts";
+import { PACKAGE_VERSION } from "./project.ts";
+import type { RunAuthor } from "../core/state/inventory.ts";
 
 /**
  * Runs git and returns its output. Returns undefined if git fails or is missing, or if the folder is not a repository.

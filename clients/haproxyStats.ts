@@ -1,11 +1,11 @@
-import { extractShellFunctionCall } from "../core/base/shell";
+import { extractShellFunctionCall } from "../core/base/shell.ts";
 
 /**
  * A shell filter that turns the CSV output of HAProxy's `show stat` into `BACKEND SERVER STATUS` lines. The server name
  * `BACKEND` stands for the backend as a whole.
  */
 export const STATUS_LINE_FILTER = extractShellFunctionCall(
-  "core/scripts/balancer/haproxy-state.sh",
+  "core/tiers/balancer/server/haproxy-state.sh",
   "haproxy_statuses",
 );
 

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
-import type { PackedArchive } from "../core/tiers/app/release";
+import type { PackedArchive } from "../core/tiers/app/release.ts";
 
 export async function hashStream(stream: AsyncIterable<Uint8Array> | Buffer[]): Promise<string> {
   const hash = createHash("sha256");

@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { exec } from "./exec";
+import { exec } from "./exec.ts";
 
 /** Returns those of the paths in `folder` that git ignores, in the folder's own repository or in one inside it. */
 export async function listIgnoredPaths(folder: string, paths: readonly string[]): Promise<string[]> {

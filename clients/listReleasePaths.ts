@@ -1,8 +1,8 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import ignore from "ignore";
-import { findDependencyInstaller } from "../core/tiers/app/dependencyInstallers";
-import type { AppOptions } from "../core/tiers/app/options";
+import { findDependencyInstaller } from "../core/tiers/app/dependencyInstallers.ts";
+import type { AppOptions } from "../core/tiers/app/options.ts";
 
 /** Lists a release's files, links and empty folders, without .git, `exclude` and the folder that `dependencies` fills. */
 export function listReleasePaths(

@@ -3,12 +3,12 @@ import { createRequire } from "node:module";
 import { dirname, extname, join, resolve } from "node:path";
 
 /** The root of ha-cluster's own files: the checkout, or the compiled tree of the installed package. */
-export const PACKAGE_ROOT = join(__dirname, "..");
+export const PACKAGE_ROOT = join(import.meta.dirname, "..");
 
 /** Whether ha-cluster runs from its compiled npm package instead of the TypeScript sources. */
-export const IS_INSTALLED_PACKAGE = extname(__filename) === ".js";
+export const IS_INSTALLED_PACKAGE = extname(import.meta.filename) === ".js";
 
-export const PACKAGE_VERSION = (createRequire(__filename)("ha-cluster/package.json") as { version: string }).version;
+export const PACKAGE_VERSION = (createRequire(import.meta.filename)("ha-cluster/package.json") as { version: string }).version;
 
 /** For `node --require`, to run a TypeScript file of the checkout. */
 export const TYPESCRIPT_LOADER = join(PACKAGE_ROOT, "program", "startup", "typescript.js");

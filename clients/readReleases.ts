@@ -3,24 +3,24 @@ import { createReadStream, lstatSync, readFileSync, readlinkSync, statSync } fro
 import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { create } from "tar";
-import { formatKeyPath, quote } from "../core/config/schema/messages";
-import type { Problem } from "../core/config/problems";
-import type { AppServers, Secrets, Spec } from "../core/config/spec";
-import { createPrivateFolder } from "./privateFolder";
-import type { Plan } from "../core/plan/plan";
-import { hashStream, readArchiveHashAndSize } from "./hashStream";
-import { checkGzipFile } from "./checkGzipFile";
-import { checkIgnoredFiles } from "./checkIgnoredFiles";
-import { findProjectFiles } from "./findProjectFiles";
-import { listReleasePaths } from "./listReleasePaths";
-import { readImageRelease } from "./images/readImageRelease";
-import { readTarEntries } from "./readTarEntries";
-import { readZipEntries } from "./readZipEntries";
-import type { ReleaseContents, ReleaseEntry } from "./releaseContents";
-import { findOwnDatabase } from "../core/tiers/database/users/groupAccounts";
-import { IMAGE_FORMATS_DESCRIPTION, parseImageReference } from "../core/tiers/app/container/imageReference";
-import { RUNTIMES } from "../core/tiers/app/runtimes";
-import { hasBuildStep, normalizeReleasePath } from "../core/tiers/app/options";
+import { formatKeyPath, quote } from "../core/config/schema/messages.ts";
+import type { Problem } from "../core/config/problems.ts";
+import type { AppServers, Secrets, Spec } from "../core/config/spec.ts";
+import { createPrivateFolder } from "./privateFolder.ts";
+import type { Plan } from "../core/plan/plan.ts";
+import { hashStream, readArchiveHashAndSize } from "./hashStream.ts";
+import { checkGzipFile } from "./checkGzipFile.ts";
+import { checkIgnoredFiles } from "./checkIgnoredFiles.ts";
+import { findProjectFiles } from "./findProjectFiles.ts";
+import { listReleasePaths } from "./listReleasePaths.ts";
+import { readImageRelease } from "./images/readImageRelease.ts";
+import { readTarEntries } from "./readTarEntries.ts";
+import { readZipEntries } from "./readZipEntries.ts";
+import type { ReleaseContents, ReleaseEntry } from "./releaseContents.ts";
+import { findOwnDatabase } from "../core/tiers/database/users/groupAccounts.ts";
+import { IMAGE_FORMATS_DESCRIPTION, parseImageReference } from "../core/tiers/app/container/imageReference.ts";
+import { RUNTIMES } from "../core/tiers/app/runtimes.ts";
+import { hasBuildStep, normalizeReleasePath } from "../core/tiers/app/options.ts";
 import {
   BUILD_SETTINGS_ENTRY,
   isJarRelease,
@@ -28,8 +28,8 @@ import {
   type RecordedReleases,
   type PackedArchive,
   type Release,
-} from "../core/tiers/app/release";
-import { describeUnsharedUploads, mustShareUploads } from "../core/tiers/app/uploadFolders";
+} from "../core/tiers/app/release.ts";
+import { describeUnsharedUploads, mustShareUploads } from "../core/tiers/app/uploadFolders.ts";
 
 /** The application releases recorded in the Pulumi state. */
 export interface DeployedReleases {

@@ -1,4 +1,4 @@
-import type { Release, ReleaseArchive } from "../core/tiers/app/release";
+import type { Release, ReleaseArchive } from "../core/tiers/app/release.ts";
 
 /** A file, link or empty folder of an application release. */
 export interface ReleaseEntry {

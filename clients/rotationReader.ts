@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { SERVER_SCRIPTS_DIR } from "../core/base/file";
-import { type BackendServerStatus, isUp, parseRotationState } from "./rotationState";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
+import { type BackendServerStatus, isUp, parseRotationState } from "./rotationState.ts";
 
 export const SHOW_ROTATION_COMMAND = `${SERVER_SCRIPTS_DIR}/rotation.sh show`;
 

@@ -15,7 +15,7 @@ export interface BackendServerStatus {
   check: string;
 }
 
-/** The record that load balancers store when an operator drains a server. See core/scripts/balancer/rotation.sh. */
+/** The record that load balancers store when an operator drains a server. See core/tiers/balancer/server/rotation.sh. */
 export interface DrainRecord {
   server: string;
   /** When the server was drained, in ISO 8601 format with whole seconds. */

@@ -1,11 +1,11 @@
-import { extractShellFunctionCall } from "../core/base/shell";
+import { extractShellFunctionCall } from "../core/base/shell.ts";
 
 /**
  * A shell command that prints a server's addresses as `INTERFACE ADDRESS/LENGTH` lines. It does not rely on the
  * installed scripts, which may be outdated or damaged.
  */
 export const SHOW_ADDRESSES_COMMAND = extractShellFunctionCall(
-  "core/scripts/keepalived/vips.sh",
+  "core/tiers/balancer/server/keepalived/vips.sh",
   "list_assigned_addresses",
 );
 

@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { PlannedAppServer } from "../core/plan/plan";
-import { renderFloatingIpRules } from "../core/render/nftables";
-import { canRegisterHooks } from "./canRegisterHooks";
-import { selectVipFloatingIps } from "./floatingIpProbes";
-import { declareInternalServer, type InternalServerArgs } from "./internalServer";
-import type { Machine } from "./machines/machine";
-import { reportCommandWarnings } from "./remote";
+import type { PlannedAppServer } from "../core/plan/plan.ts";
+import { renderFloatingIpRules } from "../core/push/render/nftables.ts";
+import { canRegisterHooks } from "./canRegisterHooks.ts";
+import { selectVipFloatingIps } from "./floatingIpProbes.ts";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer.ts";
+import type { Machine } from "./machines/machine.ts";
+import { reportCommandWarnings } from "./remote.ts";
 
 /**
  * Runs just before a step changes a deployed server: a push, which may restart the application, or the drain before the

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import { type PoolConnection, SshPool } from "../clients/ssh/sshPool";
-import { SERVER_SCRIPTS_DIR } from "../core/base/file";
-import type { SshConnection } from "./machines/machine";
+import { type PoolConnection, SshPool } from "../clients/ssh/sshPool.ts";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
+import type { SshConnection } from "./machines/machine.ts";
 
 /** Loading a firewall for the first time can hang a connection, so an attempt must end well before the push gives up. */
 const ATTEMPT_TIMEOUT_SECONDS = 15;
 
 /**
  * Keeps logging in to a dedicated host while a push runs there. The push rolls back a network change unless a new
- * connection confirms it; see core/scripts/system/network.sh. This cannot be a Command, which would run afterwards.
+ * connection confirms it; see core/push/server/system/network.sh. This cannot be a Command, which would run afterwards.
  *
  * @param dependencies the push starts when these are complete
  * @returns `push`

@@ -1,12 +1,12 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { ConfigFile } from "../core/base/file";
-import type { NodeFiles } from "../core/scripts/readNodeFiles";
-import type { Change } from "../core/diff/change";
-import type { Plan, PlannedServer } from "../core/plan/plan";
-import type { DerivedSecrets } from "../core/secrets/derive";
-import type { Releases } from "../core/tiers/app/release";
-import type { MachineSource } from "./machines/machine";
-import type { NodeScripts } from "./scripts";
+import type { ConfigFile } from "../core/base/file.ts";
+import type { NodeFiles } from "../core/push/readNodeFiles.ts";
+import type { Change } from "../core/diff/change.ts";
+import type { Plan, PlannedServer } from "../core/plan/plan.ts";
+import type { DerivedSecrets } from "../core/secrets/derive.ts";
+import type { Releases } from "../core/tiers/app/release.ts";
+import type { MachineSource } from "./machines/machine.ts";
+import type { NodeScripts } from "./scripts.ts";
 
 /** The inputs that all server components of a cluster share. */
 export interface ClusterContext {

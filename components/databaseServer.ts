@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import { requireDatabaseCluster } from "../core/tiers/database/cluster";
-import { getDatabaseEngine } from "../core/tiers/database/engines";
-import type { PlannedDatabase } from "../core/plan/plan";
-import { declareInternalServer, type InternalServerArgs } from "./internalServer";
+import { requireDatabaseCluster } from "../core/tiers/database/cluster.ts";
+import { getDatabaseEngine } from "../core/tiers/database/engines.ts";
+import type { PlannedDatabase } from "../core/plan/plan.ts";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer.ts";
 
 /** One node of the database cluster. */
 export class DatabaseServer extends pulumi.ComponentResource {

@@ -1,13 +1,13 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../core/diff/change";
-import type { ClusterContext } from "./context";
-import { updateSshAccess } from "./login";
-import type { SshConnection } from "./machines/machine";
-import { drainServer } from "./oneTimeCommands";
-import type { PlannedServer } from "../core/plan/plan";
-import { datacenterOf } from "../core/diff/checks/departures";
-import { getStoreNameOfServer } from "../core/tiers/store/stores";
-import type { DeployedServer } from "../core/state/deployed";
+import type { Change } from "../core/diff/change.ts";
+import type { ClusterContext } from "./context.ts";
+import { updateSshAccess } from "./login.ts";
+import type { SshConnection } from "./machines/machine.ts";
+import { drainServer } from "./oneTimeCommands.ts";
+import type { PlannedServer } from "../core/plan/plan.ts";
+import { datacenterOf } from "../core/diff/checks/departures.ts";
+import { getStoreNameOfServer } from "../core/tiers/store/stores.ts";
+import type { DeployedServer } from "../core/state/deployed.ts";
 
 /**
  * Declares the steps that run before a server is stopped: updating its SSH access, and draining it. A drain command

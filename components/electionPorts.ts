@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { SERVER_SCRIPTS_DIR } from "../core/base/file";
-import type { AppServer } from "./appServer";
-import { declareRemoteCommand, sudoPrefix } from "./remote";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
+import type { AppServer } from "./appServer.ts";
+import { declareRemoteCommand, sudoPrefix } from "./remote.ts";
 
 /**
  * Tests the ports that the elections of jobs and singleton workers need, on each existing host. Nothing listens on them

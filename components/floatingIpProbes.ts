@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { FloatingIps } from "../core/config/spec";
-import type { PlannedLoadBalancer } from "../core/plan/plan";
-import { renderFloatingIpTargets } from "../core/tiers/monitoring/render/files";
-import { FLOATING_IP_TARGETS_FILE } from "../core/tiers/monitoring/monitoring";
-import type { ClusterContext } from "./context";
-import type { Machine } from "./machines/machine";
-import { declareRemoteCommand, sudoPrefix } from "./remote";
+import type { FloatingIps } from "../core/config/spec.ts";
+import type { PlannedLoadBalancer } from "../core/plan/plan.ts";
+import { renderFloatingIpTargets } from "../core/tiers/monitoring/render/monitoringFiles.ts";
+import { FLOATING_IP_TARGETS_FILE } from "../core/tiers/monitoring/monitoring.ts";
+import type { ClusterContext } from "./context.ts";
+import type { Machine } from "./machines/machine.ts";
+import { declareRemoteCommand, sudoPrefix } from "./remote.ts";
 
 /** Returns the floating IP of each VIP, or undefined if the network is not routed. */
 export function selectVipFloatingIps({ plan, floatingIps }: ClusterContext): pulumi.Output<FloatingIps> | undefined {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import { releaseChainOf } from "../core/diff/releases";
-import type { PlannedAppServer } from "../core/plan/plan";
-import { canRegisterHooks } from "./canRegisterHooks";
-import type { PrerequisiteResources } from "./context";
+import { releaseChainOf } from "../core/diff/releases.ts";
+import type { PlannedAppServer } from "../core/plan/plan.ts";
+import { canRegisterHooks } from "./canRegisterHooks.ts";
+import type { PrerequisiteResources } from "./context.ts";
 
 /**
  * How long Pulumi may be idle before a delayed failure is reported. The program is not notified when Pulumi stops

@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { InternalServer } from "../core/plan/plan";
-import type { ClusterContext, PrerequisiteResources } from "./context";
-import type { LoadBalancer } from "./loadBalancer";
-import type { Machine } from "./machines/machine";
-import { prepareServerForStop } from "./decommission";
-import { afterHostKeyInstalled } from "./login";
-import { pushToServer, type ServerDeploymentArgs } from "./push";
-import type { SshConnection } from "./machines/machine";
+import type { InternalServer } from "../core/plan/plan.ts";
+import type { ClusterContext, PrerequisiteResources } from "./context.ts";
+import type { LoadBalancer } from "./loadBalancer.ts";
+import type { Machine } from "./machines/machine.ts";
+import { prepareServerForStop } from "./decommission.ts";
+import { afterHostKeyInstalled } from "./login.ts";
+import { pushToServer, type ServerDeploymentArgs } from "./push.ts";
+import type { SshConnection } from "./machines/machine.ts";
 
 export interface InternalServerArgs<Node> {
   context: ClusterContext;

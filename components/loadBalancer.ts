@@ -1,16 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
-import { isBackendTransitionDue, withTransitionalBackends } from "../core/diff/backendTransition";
-import type { PlannedLoadBalancer } from "../core/plan/plan";
-import { bundleFiles } from "../core/render/bundle";
-import type { ClusterContext, PrerequisiteResources } from "./context";
-import { prepareServerForStop } from "./decommission";
-import { declareFloatingIpProbes } from "./floatingIpProbes";
-import { afterHostKeyInstalled } from "./login";
-import { prepareConfigPush } from "./push";
-import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand, withTimeout } from "./remote";
-import type { SshConnection } from "./machines/machine";
-import { formatPushCommand } from "../core/state/commandText";
-import { confirmNetworkChanges } from "./confirmNetworkChanges";
+import { isBackendTransitionDue, withTransitionalBackends } from "../core/tiers/balancer/diff/backendTransition.ts";
+import type { PlannedLoadBalancer } from "../core/plan/plan.ts";
+import { bundleFiles } from "../core/push/render/bundle.ts";
+import type { ClusterContext, PrerequisiteResources } from "./context.ts";
+import { prepareServerForStop } from "./decommission.ts";
+import { declareFloatingIpProbes } from "./floatingIpProbes.ts";
+import { afterHostKeyInstalled } from "./login.ts";
+import { prepareConfigPush } from "./push.ts";
+import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand, withTimeout } from "./remote.ts";
+import type { SshConnection } from "./machines/machine.ts";
+import { formatPushCommand } from "../core/state/commandText.ts";
+import { confirmNetworkChanges } from "./confirmNetworkChanges.ts";
 
 export interface LoadBalancerArgs {
   context: ClusterContext;
@@ -30,7 +30,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
   readonly done: pulumi.Resource;
   /**
    * Declares the command that replaces the transitional backend settings with the final configuration. Set only in a run
-   * that needs them; see core/diff/backendTransition.ts.
+   * that needs them; see core/tiers/balancer/diff/backendTransition.ts.
    */
   readonly finishTransition?: (dependencies: PrerequisiteResources) => pulumi.Resource;
 

@@ -1,15 +1,15 @@
 import * as pulumi from "@pulumi/pulumi";
 import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
-import type { SshAccessStep } from "../core/diff/logins";
-import { listServers } from "../core/plan/plan";
-import type { ClusterContext } from "./context";
-import type { SshConnection, Machine } from "./machines/machine";
-import { replaceFirstHostKey } from "./machines/replaceFirstHostKey";
-import { prependHostKeyToScript, RUN_STDIN, buildHostKeyScriptCommand } from "./oneTimeCommands";
-import { jumpHostDatacenterOf } from "../core/plan/servers";
-import { parseSshUserAndKeyVersions } from "../core/state/login";
-import { declareOneTimeCommand, SSH_CONNECT_ATTEMPTS } from "./remote";
-import { hasCloud } from "../core/base/machineSources";
+import type { SshAccessStep } from "../core/diff/logins.ts";
+import { listServers } from "../core/plan/plan.ts";
+import type { ClusterContext } from "./context.ts";
+import type { SshConnection, Machine } from "./machines/machine.ts";
+import { replaceFirstHostKey } from "./machines/replaceFirstHostKey.ts";
+import { prependHostKeyToScript, RUN_STDIN, buildHostKeyScriptCommand } from "./oneTimeCommands.ts";
+import { jumpHostDatacenterOf } from "../core/plan/servers.ts";
+import { parseSshUserAndKeyVersions } from "../core/state/login.ts";
+import { declareOneTimeCommand, SSH_CONNECT_ATTEMPTS } from "./remote.ts";
+import { hasCloud } from "../core/base/machineSources.ts";
 
 /** Returns what a push depends on, but resolves only after the server has replaced its first-boot host key with the permanent one. */
 export function afterHostKeyInstalled(

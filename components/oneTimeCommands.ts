@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Role } from "../core/plan/servers";
-import type { KeyKind, KeyPair } from "../core/secrets/openssh";
-import { type OneTimeCommandArgs, declareOneTimeCommand } from "./remote";
+import type { Role } from "../core/plan/servers.ts";
+import type { KeyKind, KeyPair } from "../core/secrets/openssh.ts";
+import { type OneTimeCommandArgs, declareOneTimeCommand } from "./remote.ts";
 
 /* Commands that run once on a server, before or after other servers change. */
 

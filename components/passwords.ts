@@ -1,22 +1,22 @@
 import * as pulumi from "@pulumi/pulumi";
-import { jumpHostLookup, findPasswordRotationTarget } from "../core/diff/sshRoutes";
-import { requireDatabaseCluster } from "../core/tiers/database/cluster";
-import type { SecretVersion } from "../core/plan/versions";
-import type { ClusterContext, PrerequisiteResources } from "./context";
-import type { ConnectToDeployedServer } from "./decommission";
-import type { LoadBalancer } from "./loadBalancer";
-import type { OwnedMachines } from "./machines/owned";
-import type { SshConnection } from "./machines/machine";
-import { withTimeout, declareOneTimeCommand } from "./remote";
-import { renderAcceptedPasswords } from "../core/tiers/store/render/files";
-import { getStoreDefinition } from "../core/tiers/store/stores";
-import type { PasswordRotationStep } from "../core/state/deployed";
-import type { PlannedAndDeployedServer } from "../core/diff/matched";
-import { SERVER_SCRIPTS_DIR } from "../core/base/file";
-import type { PlannedServer } from "../core/plan/plan";
-import { renderDatabaseCertificates } from "../core/tiers/database/render/tls";
-import { renderAcceptedDatabasePasswords } from "../core/tiers/database/render/renderAcceptedDatabasePasswords";
-import { planOneTimeStep } from "../core/diff/oneTimeStep";
+import { jumpHostLookup, findPasswordRotationTarget } from "../core/diff/sshRoutes.ts";
+import { requireDatabaseCluster } from "../core/tiers/database/cluster.ts";
+import type { SecretVersion } from "../core/plan/versions.ts";
+import type { ClusterContext, PrerequisiteResources } from "./context.ts";
+import type { ConnectToDeployedServer } from "./decommission.ts";
+import type { LoadBalancer } from "./loadBalancer.ts";
+import type { OwnedMachines } from "./machines/owned.ts";
+import type { SshConnection } from "./machines/machine.ts";
+import { withTimeout, declareOneTimeCommand } from "./remote.ts";
+import { renderAcceptedPasswords } from "../core/tiers/store/render/storeFiles.ts";
+import { getStoreDefinition } from "../core/tiers/store/stores.ts";
+import type { PasswordRotationStep } from "../core/state/deployed.ts";
+import type { PlannedAndDeployedServer } from "../core/diff/matched.ts";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
+import type { PlannedServer } from "../core/plan/plan.ts";
+import { renderDatabaseCertificates } from "../core/tiers/database/render/tls.ts";
+import { renderAcceptedDatabasePasswords } from "../core/tiers/database/render/renderAcceptedDatabasePasswords.ts";
+import { planOneTimeStep } from "../core/diff/oneTimeStep.ts";
 
 /**
  * First step of a password rotation: makes the databases and stores accept both the old and the new password, before

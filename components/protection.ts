@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { PROTECTION_TYPE } from "../core/state/resources";
+import { PROTECTION_TYPE } from "../core/state/resources.ts";
 
 interface ProtectionArgs {
   mayDestroy: boolean;

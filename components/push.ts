@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../core/diff/change";
-import type { Role } from "../core/plan/servers";
-import type { ConfigFile } from "../core/base/file";
-import { bundleFiles } from "../core/render/bundle";
-import { FLOATING_IP_RULES_FILE } from "../core/render/nftables";
-import { FIREWALL_FILE } from "../core/state/ServerFiles";
-import type { Machine } from "./machines/machine";
-import { uploadRelease, type ReleaseUploadArgs } from "./release";
+import type { Change } from "../core/diff/change.ts";
+import type { Role } from "../core/plan/servers.ts";
+import type { ConfigFile } from "../core/base/file.ts";
+import { bundleFiles } from "../core/push/render/bundle.ts";
+import { FLOATING_IP_RULES_FILE } from "../core/push/render/nftables.ts";
+import { FIREWALL_FILE } from "../core/state/ServerFiles.ts";
+import type { Machine } from "./machines/machine.ts";
+import { uploadRelease, type ReleaseUploadArgs } from "./release.ts";
 import {
   sudoPrefix,
   SSH_CONNECT_ATTEMPTS,
@@ -14,17 +14,17 @@ import {
   withTimeout,
   runOnCreateOnly,
   declareRemoteCommand,
-} from "./remote";
-import type { NodeScripts } from "./scripts";
-import type { PushStep } from "../core/state/deployed";
+} from "./remote.ts";
+import type { NodeScripts } from "./scripts.ts";
+import type { PushStep } from "../core/state/deployed.ts";
 import {
   withTrigger,
   withLogin,
   SCRIPTS_UPLOAD_PATH,
   formatInstallCommand,
   formatPushCommand,
-} from "../core/state/commandText";
-import { confirmNetworkChanges } from "./confirmNetworkChanges";
+} from "../core/state/commandText.ts";
+import { confirmNetworkChanges } from "./confirmNetworkChanges.ts";
 
 /** The scripts, configuration files, secrets and application release to install on one server. */
 export interface ServerDeploymentArgs {

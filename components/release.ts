@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import { listReleaseNameInputs, type Release } from "../core/tiers/app/release";
-import type { Machine } from "./machines/machine";
+import { listReleaseNameInputs, type Release } from "../core/tiers/app/release.ts";
+import type { Machine } from "./machines/machine.ts";
 import {
   sudoPrefix,
   SSH_CONNECT_ATTEMPTS,
@@ -8,8 +8,8 @@ import {
   REMOTE_RESOURCE_INPUT_NAMES,
   withTimeout,
   declareRemoteCommand,
-} from "./remote";
-import { formatReleaseCommand } from "../core/state/commandText";
+} from "./remote.ts";
+import { formatReleaseCommand } from "../core/state/commandText.ts";
 
 export interface ReleaseUploadArgs {
   release: Release;
@@ -30,7 +30,7 @@ interface ReleaseUploadSteps {
   };
 }
 
-const PLACEHOLDER_SOURCE = new pulumi.asset.FileAsset(__filename);
+const PLACEHOLDER_SOURCE = new pulumi.asset.FileAsset(import.meta.filename);
 
 /** No-op upload steps for a server that already has the application release. Pulumi ignores changes to them. */
 const NO_OP_UPLOAD_STEPS: ReleaseUploadSteps = {

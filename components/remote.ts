@@ -1,9 +1,9 @@
 import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import type { SshConnection, Machine } from "./machines/machine";
-import { CLUSTER_STEPS, type OneTimeServerStep } from "../core/state/deployed";
-import { withLabel } from "../core/state/commandText";
-import type { OneTimeStep } from "../core/diff/oneTimeStep";
+import type { SshConnection, Machine } from "./machines/machine.ts";
+import { CLUSTER_STEPS, type OneTimeServerStep } from "../core/state/deployed.ts";
+import { withLabel } from "../core/state/commandText.ts";
+import type { OneTimeStep } from "../core/diff/oneTimeStep.ts";
 
 /**
  * The time limit for a remote command, longer than any step of push.sh. Without a limit, a hung server would block

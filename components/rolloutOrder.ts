@@ -1,23 +1,23 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../core/diff/change";
-import { isBackendTransitionDue } from "../core/diff/backendTransition";
-import { sortAppServersForRollout } from "../core/diff/releases";
+import type { Change } from "../core/diff/change.ts";
+import { isBackendTransitionDue } from "../core/tiers/balancer/diff/backendTransition.ts";
+import { sortAppServersForRollout } from "../core/diff/releases.ts";
 import {
   mustUpdateRolesSerially,
   shouldUpdateWitnessFirst,
   orderStoreServers,
   partitionByReachability,
-} from "../core/diff/rollout";
-import { sortForUpdate, type UpdateOrderFacts } from "../core/diff/zoneMoves";
+} from "../core/diff/rollout.ts";
+import { sortForUpdate, type UpdateOrderFacts } from "../core/diff/zoneMoves.ts";
 import type {
   Plan,
   PlannedAppServer,
   PlannedDatabase,
   PlannedLoadBalancer,
   PlannedStoreServer,
-} from "../core/plan/plan";
-import type { PrerequisiteResources } from "./context";
-import { jumpHostDatacenterOf, type PlannedStorageServer, type Server, type WitnessServer } from "../core/plan/servers";
+} from "../core/plan/plan.ts";
+import type { PrerequisiteResources } from "./context.ts";
+import { jumpHostDatacenterOf, type PlannedStorageServer, type Server, type WitnessServer } from "../core/plan/servers.ts";
 
 interface DeclaredServer {
   /** Completes when the server passes its health check. */

@@ -2,20 +2,20 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { createPrivateFolder } from "../clients/privateFolder";
-import { type Plan, type PlannedServer, serverSoftwareOf } from "../core/plan/plan";
-import type { Role } from "../core/plan/servers";
-import { SERVER_SCRIPTS_DIR } from "../core/base/file";
-import { compactBundle, extractSharedFileContents } from "../core/render/bundle";
+import { createPrivateFolder } from "../clients/privateFolder.ts";
+import { type Plan, type PlannedServer, serverSoftwareOf } from "../core/plan/plan.ts";
+import type { Role } from "../core/plan/servers.ts";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
+import { compactBundle, extractSharedFileContents } from "../core/push/render/bundle.ts";
 import {
   type ScriptsWithRoles,
   selectScriptsForRole,
   renderScriptInstaller,
   createScriptManifest,
   computeScriptsVersion,
-} from "../core/render/scripts";
+} from "../core/push/render/scripts.ts";
 
-/** The directory in which a server records its configuration deployments; see core/scripts/push/common.sh. */
+/** The directory in which a server records its configuration deployments; see core/push/server/common.sh. */
 const PUSH_STATE_DIRECTORY = "/var/lib/ha-cluster";
 
 /** The scripts that are installed on all servers with the same role and the same runtime, database engine or store. */

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { PlannedStorageServer } from "../core/plan/servers";
-import { declareInternalServer, type InternalServerArgs } from "./internalServer";
+import type { PlannedStorageServer } from "../core/plan/servers.ts";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer.ts";
 
 /** One member of the storage cluster: a DRBD data node with its volume, or the quorum node. */
 export class StorageServer extends pulumi.ComponentResource {

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { PlannedStoreServer } from "../core/plan/plan";
-import { declareInternalServer, type InternalServerArgs } from "./internalServer";
+import type { PlannedStoreServer } from "../core/plan/plan.ts";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer.ts";
 
 /** One server of a store, such as a cache or a search index. */
 export class StoreServer extends pulumi.ComponentResource {

@@ -1,14 +1,14 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { jumpHostLookup } from "../core/diff/sshRoutes";
-import { toPublicAddress } from "../core/plan/addresses";
-import { HAPROXY_TIMERS } from "../core/plan/timers";
-import type { ClusterContext, PrerequisiteResources } from "./context";
-import type { ConnectToDeployedServer } from "./decommission";
-import type { SshConnection } from "./machines/machine";
-import { renderTemporaryBundle } from "../core/diff/transitions";
-import { formatPushCommand } from "../core/state/commandText";
-import { declareOneTimeCommand, withTimeout } from "./remote";
-import { confirmNetworkChanges } from "./confirmNetworkChanges";
+import { jumpHostLookup } from "../core/diff/sshRoutes.ts";
+import { toPublicAddress } from "../core/plan/addresses.ts";
+import { HAPROXY_TIMERS } from "../core/tiers/balancer/plan/timers.ts";
+import type { ClusterContext, PrerequisiteResources } from "./context.ts";
+import type { ConnectToDeployedServer } from "./decommission.ts";
+import type { SshConnection } from "./machines/machine.ts";
+import { renderTemporaryBundle } from "../core/diff/transitions.ts";
+import { formatPushCommand } from "../core/state/commandText.ts";
+import { declareOneTimeCommand, withTimeout } from "./remote.ts";
+import { confirmNetworkChanges } from "./confirmNetworkChanges.ts";
 
 /**
  * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load

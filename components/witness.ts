@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { WitnessServer } from "../core/plan/servers";
-import { declareInternalServer, type InternalServerArgs } from "./internalServer";
+import type { WitnessServer } from "../core/plan/servers.ts";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer.ts";
 
 /** The quorum member that provides the third vote for two database nodes. */
 export class Witness extends pulumi.ComponentResource {

@@ -5,32 +5,32 @@ import {
   type OperatorOverrides,
   matchServers,
   NO_CLOUD_FACTS,
-} from "../core/diff/change";
-import { checkPasswordRotation } from "../core/diff/checks/secrets";
-import { checkZoneCapacity } from "../core/diff/checks/zones";
-import { checkDiff } from "../core/diff/checkDiff";
-import { isReplacementRequested } from "../core/diff/irreplaceable";
-import { activeSecretVersions } from "../core/diff/secretVersions";
-import { checkRunHistory, type DeploymentHistoryCheck } from "./checks/runHistory";
-import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "./checks/cloudResources";
-import { warnRetiredFlavors } from "./checks/flavors";
-import { queryBootVolumeSizes } from "./cloud/growBootVolumes";
-import { queryRetiredFlavors } from "./cloud/retiredFlavors";
-import { withNovaFaults } from "./cloud/serverFailures";
-import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
-import { warnIrreversibleUpgrade } from "./checks/images";
-import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
-import { checkServerData, listDataOverSsh } from "./checks/serverData";
-import { checkSshAgent } from "./checks/sshAgent";
-import { queryPortSecurity } from "./checks/queryPortSecurity";
-import { warnAllocationPoolOverlap } from "./checks/allocationPools";
-import { type NewExternalAddress, newExternalAddresses } from "./checks/takenAddresses";
-import { checkCloudUserRole } from "./cloud/probeAddresses";
-import { firstProblemPerPath } from "../core/config/problems";
-import type { LoadedStack } from "./loadStack";
-import type { RunOptions } from "./options";
-import { failOnProblems, failUnlessPreview, logWarnings } from "./report";
-import { checkDedicatedChange } from "./dedicated/checkDedicatedChange";
+} from "../core/diff/change.ts";
+import { checkPasswordRotation } from "../core/diff/checks/secrets.ts";
+import { checkZoneCapacity } from "../core/diff/checks/zones.ts";
+import { checkDiff } from "../core/diff/checkDiff.ts";
+import { isReplacementRequested } from "../core/diff/irreplaceable.ts";
+import { activeSecretVersions } from "../core/diff/secretVersions.ts";
+import { checkRunHistory, type DeploymentHistoryCheck } from "./checks/runHistory.ts";
+import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "./checks/cloudResources.ts";
+import { warnRetiredFlavors } from "./checks/flavors.ts";
+import { queryBootVolumeSizes } from "./cloud/growBootVolumes.ts";
+import { queryRetiredFlavors } from "./cloud/retiredFlavors.ts";
+import { withNovaFaults } from "./cloud/serverFailures.ts";
+import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts.ts";
+import { warnIrreversibleUpgrade } from "./checks/images.ts";
+import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers.ts";
+import { checkServerData, listDataOverSsh } from "./checks/serverData.ts";
+import { checkSshAgent } from "./checks/sshAgent.ts";
+import { queryPortSecurity } from "./checks/queryPortSecurity.ts";
+import { warnAllocationPoolOverlap } from "./checks/allocationPools.ts";
+import { type NewExternalAddress, newExternalAddresses } from "./checks/takenAddresses.ts";
+import { checkCloudUserRole } from "./cloud/probeAddresses.ts";
+import { firstProblemPerPath } from "../core/config/problems.ts";
+import type { LoadedStack } from "./loadStack.ts";
+import type { RunOptions } from "./options.ts";
+import { failOnProblems, failUnlessPreview, logWarnings } from "./report.ts";
+import { checkDedicatedChange } from "./hosts/dedicated/checkDedicatedChange.ts";
 
 /** The difference between the plan and the deployed state, after all read-only checks have passed. */
 export interface ValidatedClusterChange {

@@ -1,36 +1,36 @@
 import * as pulumi from "@pulumi/pulumi";
-import { assignConfigAuthors } from "../core/diff/author";
-import type { Change } from "../core/diff/change";
-import { describeTlsChange } from "../core/diff/checks/tls";
-import { describeDatabaseSwitches } from "../core/diff/groupDatabases";
-import { describeUserChanges } from "../core/diff/databaseUsers";
-import { renderConfigTextByServer } from "../core/diff/files";
+import { assignConfigAuthors } from "../core/diff/author.ts";
+import type { Change } from "../core/diff/change.ts";
+import { describeTlsChange } from "../core/diff/checks/tls.ts";
+import { describeDatabaseSwitches } from "../core/diff/groupDatabases.ts";
+import { describeUserChanges } from "../core/diff/databaseUsers.ts";
+import { renderConfigTextByServer } from "../core/diff/files.ts";
 import {
   describeCertificateChanges,
   describeLostLogins,
   describeSecretChanges,
   fingerprintSecrets,
-} from "../core/diff/secretChanges";
-import { createRolloutRecord } from "../core/diff/rollout";
-import { describeRootSecretRotation } from "../core/diff/rootSecret";
-import { describeScriptUpgrade } from "../core/diff/scriptVersions";
-import { summarizeDiff } from "../core/diff/summarizeDiff";
-import { listUntouchedServers } from "../core/diff/untouchedServers";
-import { Cluster, type ClusterArgs } from "../components/cluster";
-import type { FrontNetwork } from "../components/openstack/frontNetwork";
-import { describePlan, type ClusterSummary } from "../core/plan/describe";
-import { listServers } from "../core/plan/plan";
-import { DerivedSecrets } from "../core/secrets/derive";
-import { CLUSTER_TYPE } from "../core/state/resources";
-import { describeReleaseChanges } from "../core/tiers/app/release";
-import { checkFlavorsExist } from "./checks/flavors";
-import { guardReplacements } from "./cloud/guardReplacements";
-import { keepRetiredFlavors } from "./cloud/retiredFlavors";
-import type { LoadedStack } from "./loadStack";
-import type { RunOptions } from "./options";
-import type { ChangeReadyToDeploy } from "./prepareCloud";
-import { failOnProblems } from "./report";
-import { compactRolloutRecord, type RolloutRecord } from "../core/state/rolloutRecord";
+} from "../core/diff/secretChanges.ts";
+import { createRolloutRecord } from "../core/diff/rollout.ts";
+import { describeRootSecretRotation } from "../core/diff/rootSecret.ts";
+import { describeScriptUpgrade } from "../core/diff/scriptVersions.ts";
+import { summarizeDiff } from "../core/diff/summarizeDiff.ts";
+import { listUntouchedServers } from "../core/diff/untouchedServers.ts";
+import { Cluster, type ClusterArgs } from "../components/cluster.ts";
+import type { FrontNetwork } from "../components/openstack/frontNetwork.ts";
+import { describePlan, type ClusterSummary } from "../core/plan/describe.ts";
+import { listServers } from "../core/plan/plan.ts";
+import { DerivedSecrets } from "../core/secrets/derive.ts";
+import { CLUSTER_TYPE } from "../core/state/resources.ts";
+import { describeReleaseChanges } from "../core/tiers/app/release.ts";
+import { checkFlavorsExist } from "./checks/flavors.ts";
+import { guardReplacements } from "./cloud/guardReplacements.ts";
+import { keepRetiredFlavors } from "./cloud/retiredFlavors.ts";
+import type { LoadedStack } from "./loadStack.ts";
+import type { RunOptions } from "./options.ts";
+import type { ChangeReadyToDeploy } from "./prepareCloud.ts";
+import { failOnProblems } from "./report.ts";
+import { compactRolloutRecord, type RolloutRecord } from "../core/state/rolloutRecord.ts";
 
 /** The stack outputs. */
 export interface ClusterOutputs {

@@ -1,13 +1,13 @@
 import * as pulumi from "@pulumi/pulumi";
-import { FrontNetwork } from "../components/openstack/frontNetwork";
-import { PLACEHOLDER_IPV6_PREFIX } from "../core/config/expandRoutedNetwork";
-import { computeClusterChange } from "../core/diff/change";
-import { describePlan } from "../core/plan/describe";
-import { FRONT_NETWORK_TYPE } from "../core/state/resources";
-import { type DeclaredCluster, declareCluster, placeComponent } from "./declareCluster";
-import type { LoadedStack } from "./loadStack";
-import type { RunOptions } from "./options";
-import type { ChangeReadyToDeploy } from "./prepareCloud";
+import { FrontNetwork } from "../components/openstack/frontNetwork.ts";
+import { PLACEHOLDER_IPV6_PREFIX } from "../core/config/expandRoutedNetwork.ts";
+import { computeClusterChange } from "../core/diff/change.ts";
+import { describePlan } from "../core/plan/describe.ts";
+import { FRONT_NETWORK_TYPE } from "../core/state/resources.ts";
+import { type DeclaredCluster, declareCluster, placeComponent } from "./declareCluster.ts";
+import type { LoadedStack } from "./loadStack.ts";
+import type { RunOptions } from "./options.ts";
+import type { ChangeReadyToDeploy } from "./prepareCloud.ts";
 
 /**
  * Declares a cluster with `external.routed`. Neutron chooses its public addresses, so `pulumi up` waits for the IPv6

@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
-import { HA_CLUSTER_TYPE } from "../core/state/resources";
-import type { ClusterOutputs, DeclaredCluster } from "./declareCluster";
-import type { HaClusterArgs } from "./haClusterArgs";
-import { requireSuccess } from "./failUnfinishedRun";
-import { readDeployedState } from "./loadStack";
-import { failOnProblems } from "./report";
-import { resolveInputs } from "./resolveInputs";
-import { runCluster } from "./runCluster";
+import { HA_CLUSTER_TYPE } from "../core/state/resources.ts";
+import type { ClusterOutputs, DeclaredCluster } from "./declareCluster.ts";
+import type { HaClusterArgs } from "./haClusterArgs.ts";
+import { requireSuccess } from "./failUnfinishedRun.ts";
+import { readDeployedState } from "./loadStack.ts";
+import { failOnProblems } from "./report.ts";
+import { resolveInputs } from "./resolveInputs.ts";
+import { runCluster } from "./runCluster.ts";
 
 const SUPPORTED_OPTIONS = [
   "parent",

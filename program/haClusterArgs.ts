@@ -1,4 +1,4 @@
-import type { StackFile } from "../core/config/schema/stackFile";
+import type { StackFile } from "../core/config/schema/stackFile.ts";
 
 /**
  * The keys of a stack file, each of which may be an Input. The package build replaces this type with the full

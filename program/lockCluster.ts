@@ -1,15 +1,15 @@
 import * as pulumi from "@pulumi/pulumi";
-import { ClusterLockedError, type LockServer, OperationLock } from "../clients/lock/operationLock";
-import { formatShortCommit } from "../core/diff/author";
-import { listServers } from "../core/plan/plan";
-import { DerivedSecrets } from "../core/secrets/derive";
-import { DEPLOY_SETTINGS_FILE } from "../core/tiers/app/deployKeys";
-import type { DeploymentHistoryCheck } from "./checks/runHistory";
-import type { LoadedStack } from "./loadStack";
-import type { RunOptions } from "./options";
-import type { RecordedSshConnection } from "../core/state/inventory";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../core/state/login";
-import { getHostConnection } from "./hosts/existing";
+import { ClusterLockedError, type LockServer, OperationLock } from "../clients/lock/operationLock.ts";
+import { formatShortCommit } from "../core/diff/author.ts";
+import { listServers } from "../core/plan/plan.ts";
+import { DerivedSecrets } from "../core/secrets/derive.ts";
+import { DEPLOY_SETTINGS_FILE } from "../core/tiers/app/deployKeys.ts";
+import type { DeploymentHistoryCheck } from "./checks/runHistory.ts";
+import type { LoadedStack } from "./loadStack.ts";
+import type { RunOptions } from "./options.ts";
+import type { RecordedSshConnection } from "../core/state/inventory.ts";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../core/state/login.ts";
+import { getHostConnection } from "./hosts/existing.ts";
 
 /**
  * Takes the operation lock while the checks run, and holds it until the program exits, which is after the last step.

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import { RUN_ENV_VARIABLES } from "../core/base/switches";
-import { readReplaceTargets } from "../clients/pulumi/readReplaceTargets";
-import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
+import { RUN_ENV_VARIABLES } from "../core/base/switches.ts";
+import { readReplaceTargets } from "../clients/pulumi/readReplaceTargets.ts";
+import { resolveCloudAccess, CloudSession } from "../clients/openstack/session.ts";
 
 /** Where the cluster's resources go in a user's program. */
 export interface ClusterPlacement {

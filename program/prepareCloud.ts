@@ -1,18 +1,18 @@
-import { type Change, computeClusterChange } from "../core/diff/change";
-import { checkZoneCapacity } from "../core/diff/checks/zones";
-import type { ZoneCapacity } from "../core/diff/zoneMoves";
-import { growBootVolumes } from "./cloud/growBootVolumes";
-import { listLockServers } from "./lockCluster";
-import { addPortAddresses } from "./cloud/portAddresses";
-import { watchServerFailures } from "./cloud/serverFailures";
-import { probeZoneCapacity } from "./cloud/probeZoneCapacity";
-import { probeAddresses } from "./cloud/probeAddresses";
-import { firstProblemPerPath } from "../core/config/problems";
-import type { ValidatedClusterChange } from "./checkChange";
-import type { LoadedStack } from "./loadStack";
-import type { RunOptions } from "./options";
-import { failOnProblems, logWarnings } from "./report";
-import { hasCloud } from "../core/base/machineSources";
+import { type Change, computeClusterChange } from "../core/diff/change.ts";
+import { checkZoneCapacity } from "../core/diff/checks/zones.ts";
+import type { ZoneCapacity } from "../core/diff/zoneMoves.ts";
+import { growBootVolumes } from "./cloud/growBootVolumes.ts";
+import { listLockServers } from "./lockCluster.ts";
+import { addPortAddresses } from "./cloud/portAddresses.ts";
+import { watchServerFailures } from "./cloud/serverFailures.ts";
+import { probeZoneCapacity } from "./cloud/probeZoneCapacity.ts";
+import { probeAddresses } from "./cloud/probeAddresses.ts";
+import { firstProblemPerPath } from "../core/config/problems.ts";
+import type { ValidatedClusterChange } from "./checkChange.ts";
+import type { LoadedStack } from "./loadStack.ts";
+import type { RunOptions } from "./options.ts";
+import { failOnProblems, logWarnings } from "./report.ts";
+import { hasCloud } from "../core/base/machineSources.ts";
 
 export interface ChangeReadyToDeploy extends ValidatedClusterChange {
   /**

@@ -1,14 +1,14 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { LockServer } from "../clients/lock/operationLock";
-import { RESTORE_PEERS_HINT, RotationReader, SHOW_ROTATION_COMMAND } from "../clients/rotationReader";
-import { SshPool } from "../clients/ssh/sshPool";
-import type { RestartGuard } from "../components/appServer";
-import { RUN_ENV_VARIABLES } from "../core/base/switches";
-import { assignDbMigrationServers } from "../core/diff/releases";
-import type { Plan } from "../core/plan/plan";
-import type { LoadedStack } from "./loadStack";
-import { listLockServers } from "./lockCluster";
-import type { RunOptions } from "./options";
+import type { LockServer } from "../clients/lock/operationLock.ts";
+import { RESTORE_PEERS_HINT, RotationReader, SHOW_ROTATION_COMMAND } from "../clients/rotationReader.ts";
+import { SshPool } from "../clients/ssh/sshPool.ts";
+import type { RestartGuard } from "../components/appServer.ts";
+import { RUN_ENV_VARIABLES } from "../core/base/switches.ts";
+import { assignDbMigrationServers } from "../core/diff/releases.ts";
+import type { Plan } from "../core/plan/plan.ts";
+import type { LoadedStack } from "./loadStack.ts";
+import { listLockServers } from "./lockCluster.ts";
+import type { RunOptions } from "./options.ts";
 
 /** Makes the server refuse its next push if that would restart the application; see role-app-server.sh. */
 const FORBID_RESTART_COMMAND = "sh -c 'mkdir -p /run/ha-cluster && cat >/run/ha-cluster/restart-refusal'";

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../core/config/engineValues";
-import type { Problem } from "../core/config/problems";
-import { findUnencryptedSecrets } from "../core/config/unencryptedSecrets";
+import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../core/config/engineValues.ts";
+import type { Problem } from "../core/config/problems.ts";
+import { findUnencryptedSecrets } from "../core/config/unencryptedSecrets.ts";
 
 /**
  * Returns all `ha-cluster:*` configuration in the form that `validate` expects: without the namespace, and with secrets

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import { REFUSAL_WARNING_PREFIX } from "../core/diff/checkOverwrite";
-import { formatProblem, formatProblems, type Problem } from "../core/config/problems";
-import type { RunOptions } from "./options";
+import { REFUSAL_WARNING_PREFIX } from "../core/diff/checkOverwrite.ts";
+import { formatProblem, formatProblems, type Problem } from "../core/config/problems.ts";
+import type { RunOptions } from "./options.ts";
 
 /** Ends the run with a list of the problems, if there are any. */
 export function failOnProblems(problems: readonly Problem[]): void {

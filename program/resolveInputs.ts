@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Problem } from "../core/config/problems";
-import { findFieldDescription } from "../core/config/schema/introspect";
-import { formatKeyPath, type KeyPathSegment } from "../core/config/schema/messages";
-import { stackFileSchema } from "../core/config/schema/stackFile";
+import type { Problem } from "../core/config/problems.ts";
+import { findFieldDescription } from "../core/config/schema/introspect.ts";
+import { formatKeyPath, type KeyPathSegment } from "../core/config/schema/messages.ts";
+import { stackFileSchema } from "../core/config/schema/stackFile.ts";
 
 export interface ResolvedInputs {
   /** The plain value, without the keys that are undefined or unknown. */

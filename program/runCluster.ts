@@ -1,15 +1,15 @@
 import { writeFileSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
-import type { ProgramArgs } from "../clients/pulumi/readProgramArgs";
-import { checkChange } from "./checkChange";
-import { lookupOptions } from "./cloud/lookupOptions";
-import { type DeclaredCluster, declareCluster } from "./declareCluster";
-import { declareRoutedCluster } from "./declareRoutedCluster";
-import { loadStack } from "./loadStack";
-import { lockCluster } from "./lockCluster";
-import { type ClusterPlacement, readRunOptions } from "./options";
-import { prepareCloud } from "./prepareCloud";
-import { protectAppGroups } from "./protectAppGroups";
+import type { ProgramArgs } from "../clients/pulumi/readProgramArgs.ts";
+import { checkChange } from "./checkChange.ts";
+import { lookupOptions } from "./cloud/lookupOptions.ts";
+import { type DeclaredCluster, declareCluster } from "./declareCluster.ts";
+import { declareRoutedCluster } from "./declareRoutedCluster.ts";
+import { loadStack } from "./loadStack.ts";
+import { lockCluster } from "./lockCluster.ts";
+import { type ClusterPlacement, readRunOptions } from "./options.ts";
+import { prepareCloud } from "./prepareCloud.ts";
+import { protectAppGroups } from "./protectAppGroups.ts";
 
 const stacksWithCluster = new WeakSet<pulumi.Resource>();
 

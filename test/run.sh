@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests need, then runs test/run.ts. With --unit, neither root nor the lab is needed.
 set -euo pipefail
-# shellcheck source=cli/setup.sh
+# shellcheck source=dev/setup.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"
 
 if [[ " $* " =~ \ (--unit|--list|--help|-h)\  ]]; then

@@ -1,13 +1,13 @@
-import "../harness/isolateEnvironment";
+import "../dev/harness/isolateEnvironment.ts";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ROOT } from "../clients/lab/paths";
-import { AREAS } from "./areas";
-import { removeLeftovers } from "./cloud/harness/leftovers";
-import { ciSuite, defaultSuite, integrationSuite, longSuite, selectableSuite, unitSuite } from "./suites";
-import { SavedResults } from "./support/runner/results";
-import { filterSuite, listParts, runSuite, type Suite } from "./support/runner/runSuite";
-import { formatResult, formatSummary } from "./support/runner/summary";
+import { ROOT } from "../clients/lab/paths.ts";
+import { AREAS } from "./areas.ts";
+import { removeLeftovers } from "./cloud/harness/leftovers.ts";
+import { ciSuite, defaultSuite, integrationSuite, longSuite, selectableSuite, unitSuite } from "./suites.ts";
+import { SavedResults } from "./support/runner/results.ts";
+import { filterSuite, listParts, runSuite, type Suite } from "./support/runner/runSuite.ts";
+import { formatResult, formatSummary } from "./support/runner/summary.ts";
 
 const USAGE = `test/run.sh [--unit | --integration | --ci | --long] [--list] [--resume] [NAME...]
   --unit          types, lint, format and unit tests; needs neither root nor the lab

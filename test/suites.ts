@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { AREAS } from "./areas";
-import type { SuitePart } from "./support/runner/parts";
-import type { PartQueue, Suite } from "./support/runner/runSuite";
+import { AREAS } from "./areas.ts";
+import type { SuitePart } from "./support/runner/parts.ts";
+import type { PartQueue, Suite } from "./support/runner/runSuite.ts";
 
 function testFiles(folder: string, { recursive = false } = {}): string[] {
-  const path = join(__dirname, folder);
+  const path = join(import.meta.dirname, folder);
   return (existsSync(path) ? readdirSync(path, { recursive, encoding: "utf8" }) : [])
     .filter((name) => name.endsWith(".test.ts"))
     .sort()
@@ -49,7 +49,7 @@ function clusterPart(name: string, needs?: string): SuitePart {
 }
 
 /** Unit tests in these folders only compute, and take the longest. */
-const PURE_FOLDERS = ["core/diff", "core/config", "core/plan", "core/render", "operations/drain"];
+const PURE_FOLDERS = ["core/diff", "core/config", "core/plan", "core/push/render", "commands/server"];
 
 const LINT = checkPart("lint", "npm", "run", "--silent", "lint");
 
@@ -85,7 +85,7 @@ function firstStage(): PartQueue[] {
   const linters = [
     LINT,
     checkPart("shell lint", "test/shellcheck.sh"),
-    checkPart("lab: lint", "lab/test.sh", "lint", "../core/tiers"),
+    checkPart("lab: lint", "dev/lab/test.sh", "lint", "../core/tiers"),
     checkPart("new Python and Go", "test/check-new-code.sh"),
   ];
   const units = unitParts();
@@ -130,7 +130,7 @@ function integrationStages(): Suite {
     [...unassigned].filter((part) => names.includes(part.name.replace("machines: ", "")) && unassigned.delete(part));
   const tools: SuitePart[] = [
     { name: "toolchain: plugins", command: ["toolchain/test.sh", "-json"], count: "go" },
-    { name: "lab: unit", command: ["lab/test.sh", "unit"], count: "pytest" },
+    { name: "lab: unit", command: ["dev/lab/test.sh", "unit"], count: "pytest" },
   ];
   return [
     [
@@ -174,7 +174,7 @@ function longToolParts(): SuitePart[] {
     readFileSync(path, "utf8").includes("support/randomCases"),
   );
   return [
-    { name: "tools: lab: cloud", command: ["lab/test.sh", "cloud"], count: "pytest" },
+    { name: "tools: lab: cloud", command: ["dev/lab/test.sh", "cloud"], count: "pytest" },
     { ...nodePart("tools: random cases", ...propertyTests), env: { HA_CLUSTER_CASE_FACTOR: "10" } },
   ];
 }

@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { z } from "zod";
-import { IMAGE_LAYOUT_FOLDER } from "../../core/tiers/app/container/imageReference";
-import { readTarEntries } from "../readTarEntries";
+import { IMAGE_LAYOUT_FOLDER } from "../../core/tiers/app/container/imageReference.ts";
+import { readTarEntries } from "../readTarEntries.ts";
 
 /** A layer, configuration or manifest. */
 export interface ImageBlob {

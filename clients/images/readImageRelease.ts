@@ -1,20 +1,20 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { create } from "tar";
-import type { AppServers } from "../../core/config/spec";
-import { REGISTRY_PASSWORD_VARIABLE } from "../../core/tiers/app/container/container";
+import type { AppServers } from "../../core/config/spec.ts";
+import { REGISTRY_PASSWORD_VARIABLE } from "../../core/tiers/app/container/container.ts";
 import {
   formatImageReference,
   IMAGE_LAYOUT_FOLDER,
   type ImageReference,
-} from "../../core/tiers/app/container/imageReference";
-import type { PackedArchive } from "../../core/tiers/app/release";
-import { readArchiveHashAndSize } from "../hashStream";
-import { createPrivateFolder } from "../privateFolder";
-import type { ReleaseContents } from "../releaseContents";
-import { readImageArchive } from "./readImageArchive";
-import { resolveImageDigest } from "./resolveImageDigest";
-import { writeReferenceRelease } from "./writeReferenceRelease";
+} from "../../core/tiers/app/container/imageReference.ts";
+import type { PackedArchive } from "../../core/tiers/app/release.ts";
+import { readArchiveHashAndSize } from "../hashStream.ts";
+import { createPrivateFolder } from "../privateFolder.ts";
+import type { ReleaseContents } from "../releaseContents.ts";
+import { readImageArchive } from "./readImageArchive.ts";
+import { resolveImageDigest } from "./resolveImageDigest.ts";
+import { writeReferenceRelease } from "./writeReferenceRelease.ts";
 
 /** The size of the few folders and the file that a reference takes on a server. */
 const REFERENCE_KIB = 12;

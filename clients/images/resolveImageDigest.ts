@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { Agent, fetch, ProxyAgent, type Response } from "undici";
-import { DEFAULT_REGISTRY, type ImageReference } from "../../core/tiers/app/container/imageReference";
-import { selectProxy } from "../openstack/selectProxy";
+import { DEFAULT_REGISTRY, type ImageReference } from "../../core/tiers/app/container/imageReference.ts";
+import { selectProxy } from "../openstack/selectProxy.ts";
 
 export interface RegistryLogin {
   user: string;

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
-import { CloudSession, resolveCloudAccess } from "../openstack/session";
-import { until } from "../poll";
-import { deleteCloudResources } from "./deleteCloudResources";
-import { ROOT } from "./paths";
+import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec.ts";
+import { CloudSession, resolveCloudAccess } from "../openstack/session.ts";
+import { until } from "../poll.ts";
+import { deleteCloudResources } from "./deleteCloudResources.ts";
+import { ROOT } from "./paths.ts";
 
 export const LAB_SCRIPT = join(ROOT, "lab", "lab.sh");
 

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { quoteForShell } from "../../core/base/shell";
-import { PACKAGE_ROOT } from "../project";
-import { limitTime, type SshPool } from "../ssh/sshPool";
-import { type LockHolder, parseLockHolder } from "./lockHolder";
-import type { RecordedSshConnection } from "../../core/state/inventory";
+import { quoteForShell } from "../../core/base/shell.ts";
+import { PACKAGE_ROOT } from "../project.ts";
+import { limitTime, type SshPool } from "../ssh/sshPool.ts";
+import { type LockHolder, parseLockHolder } from "./lockHolder.ts";
+import type { RecordedSshConnection } from "../../core/state/inventory.ts";
 
-export const LOCK_SCRIPT = readFileSync(join(PACKAGE_ROOT, "core/scripts/on-demand/operation-lock.pl"), "utf8");
+export const LOCK_SCRIPT = readFileSync(join(PACKAGE_ROOT, "core/push/on-demand/operation-lock.pl"), "utf8");
 
 const HEARTBEAT_MS = 2000;
 /** Leaves time to reconnect before the server lets the lock expire, after 30 s. */

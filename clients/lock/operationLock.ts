@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { toShellWord } from "../../core/diff/author";
-import { getOperatorName } from "../git";
-import { keepProcessAlive, limitTime, SshPool, type SshServer } from "../ssh/sshPool";
-import { describeLockHolder, type LockHolder, parseLockHolder } from "./lockHolder";
-import { type LockSession, openLockSession } from "./lockSession";
-import type { RecordedSshConnection } from "../../core/state/inventory";
+import { toShellWord } from "../../core/diff/author.ts";
+import { getOperatorName } from "../git.ts";
+import { keepProcessAlive, limitTime, SshPool, type SshServer } from "../ssh/sshPool.ts";
+import { describeLockHolder, type LockHolder, parseLockHolder } from "./lockHolder.ts";
+import { type LockSession, openLockSession } from "./lockSession.ts";
+import type { RecordedSshConnection } from "../../core/state/inventory.ts";
 
 const RETRY_MS = 2000;
 const MAX_WAIT_MS = 120_000;

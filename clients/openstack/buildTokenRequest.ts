@@ -1,4 +1,4 @@
-import type { CloudRequest } from "./fetchFromCloud";
+import type { CloudRequest } from "./fetchFromCloud.ts";
 
 /** Builds the request to Keystone's /v3/auth/tokens that returns a token and its service catalog. */
 export function buildTokenRequest(auth: Record<string, string>): CloudRequest {

@@ -1,5 +1,5 @@
-import { until } from "../poll";
-import type { CloudSession } from "./session";
+import { until } from "../poll.ts";
+import type { CloudSession } from "./session.ts";
 
 export interface CinderVolume {
   id: string;

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseDocument } from "yaml";
-import type { CloudConnection } from "./fetchFromCloud";
+import type { CloudConnection } from "./fetchFromCloud.ts";
 
 /** The credentials and endpoint settings for a cloud. See the OpenStack client's documentation of clouds.yaml. */
 export interface CloudAccess extends CloudConnection {

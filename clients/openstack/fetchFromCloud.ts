@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Agent, type Dispatcher, fetch, ProxyAgent } from "undici";
-import { type ProxySettings, selectProxy } from "./selectProxy";
+import { type ProxySettings, selectProxy } from "./selectProxy.ts";
 
 /** How to connect to a cloud's APIs. */
 export interface CloudConnection {

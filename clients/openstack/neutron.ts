@@ -1,4 +1,4 @@
-import type { CloudSession } from "./session";
+import type { CloudSession } from "./session.ts";
 
 export interface NeutronSecurityGroupRule {
   id: string;

@@ -1,5 +1,5 @@
-import { until } from "../poll";
-import { type CloudSession, httpStatusOf } from "./session";
+import { until } from "../poll.ts";
+import { type CloudSession, httpStatusOf } from "./session.ts";
 
 export interface NovaServer {
   id: string;

@@ -1,5 +1,5 @@
-import { Cinder } from "./cinder";
-import { type CloudSession, httpStatusOf } from "./session";
+import { Cinder } from "./cinder.ts";
+import { type CloudSession, httpStatusOf } from "./session.ts";
 
 /** The cloud resources that are available to an OpenStack project. Field names follow the OpenStack APIs. */
 export interface CloudOffer {

@@ -1,7 +1,7 @@
-import type { Stack } from "../pulumi/stack";
-import { buildTokenRequest } from "./buildTokenRequest";
-import { type CloudAccess, resolveCloudAccess } from "./cloudAccess";
-import { type CloudRequest, fetchFromCloud } from "./fetchFromCloud";
+import type { Stack } from "../pulumi/stack.ts";
+import { buildTokenRequest } from "./buildTokenRequest.ts";
+import { type CloudAccess, resolveCloudAccess } from "./cloudAccess.ts";
+import { type CloudRequest, fetchFromCloud } from "./fetchFromCloud.ts";
 
 export { type CloudAccess, resolveCloudAccess };
 

@@ -1,12 +1,12 @@
-import type { Stack } from "./stack";
-import { type SshAccess, buildSshAccess } from "./sshAccess";
-import type { StateResource, ExportedDeployment } from "../../core/state/resources";
-import { parseDeployedState } from "../../core/state/parseState";
-import type { Deployed } from "../../core/state/deployed";
-import type { DeployedInventory } from "../../core/state/inventory";
-import { SshClient, type SshClientOptions } from "../ssh/sshClient";
+import type { Stack } from "./stack.ts";
+import { type SshAccess, buildSshAccess } from "./sshAccess.ts";
+import type { StateResource, ExportedDeployment } from "../../core/state/resources.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import type { DeployedInventory } from "../../core/state/inventory.ts";
+import { SshClient, type SshClientOptions } from "../ssh/sshClient.ts";
 
-export type { DeployedMachine, DeployedPort } from "../../core/state/inventory";
+export type { DeployedMachine, DeployedPort } from "../../core/state/inventory.ts";
 
 /** The deployed cluster, with the credentials to log in to it. */
 export interface DeployedCluster extends DeployedInventory {

@@ -1,6 +1,6 @@
-import { REFUSAL_WARNING_PREFIX } from "../../core/diff/checkOverwrite";
-import type { Stack } from "./stack";
-import type { StateResource } from "../../core/state/resources";
+import { REFUSAL_WARNING_PREFIX } from "../../core/diff/checkOverwrite.ts";
+import type { Stack } from "./stack.ts";
+import type { StateResource } from "../../core/state/resources.ts";
 
 /** One resource step from `pulumi preview --json` or `pulumi refresh --preview-only --json`. */
 export interface PreviewStep {

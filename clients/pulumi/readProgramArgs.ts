@@ -1,11 +1,11 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { RUN_ENV_VARIABLES } from "../../core/base/switches";
-import type { Deployed } from "../../core/state/deployed";
-import { CLUSTER_TYPE, HA_CLUSTER_TYPE } from "../../core/state/resources";
-import { createPrivateFolder } from "../privateFolder";
-import { previewUp } from "./previewSteps";
-import type { Stack } from "./stack";
+import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { CLUSTER_TYPE, HA_CLUSTER_TYPE } from "../../core/state/resources.ts";
+import { createPrivateFolder } from "../privateFolder.ts";
+import { previewUp } from "./previewSteps.ts";
+import type { Stack } from "./stack.ts";
 
 /** What a program passes to `HaCluster` or `createCluster()`. */
 export interface ProgramArgs {

@@ -1,9 +1,9 @@
-import { omitInapplicableDefaults } from "../../core/config/omitInapplicableDefaults";
-import { readProjectFile } from "../../core/config/readStackFile";
-import type { Deployed } from "../../core/state/deployed";
-import { findProjectFolder } from "../project";
-import { readProgramArgs } from "./readProgramArgs";
-import type { Stack } from "./stack";
+import { omitInapplicableDefaults } from "../../core/config/omitInapplicableDefaults.ts";
+import { readProjectFile } from "../../core/config/readStackFile.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { findProjectFolder } from "../project.ts";
+import { readProgramArgs } from "./readProgramArgs.ts";
+import type { Stack } from "./stack.ts";
 
 /** Reads the configuration that the program validates, with secrets decrypted. */
 export async function readStackConfig(stack: Stack, deployed?: Deployed): Promise<Record<string, unknown>> {

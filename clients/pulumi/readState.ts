@@ -1,7 +1,7 @@
-import { exec, type ExecOptions } from "../exec";
-import type { Deployed } from "../../core/state/deployed";
-import type { ExportedDeployment } from "../../core/state/resources";
-import { parseDeployedState } from "../../core/state/parseState";
+import { exec, type ExecOptions } from "../exec.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import type { ExportedDeployment } from "../../core/state/resources.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
 
 /**
  * Reads the deployed cluster with `pulumi stack export`. The export works inside a running `up` or `preview`, and needs

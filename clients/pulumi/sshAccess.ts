@@ -1,5 +1,5 @@
-import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
-import type { RecordedSshConnection } from "../../core/state/inventory";
+import { toOpenSshPrivateKey } from "../../core/secrets/openssh.ts";
+import type { RecordedSshConnection } from "../../core/state/inventory.ts";
 
 /** What is needed to log in to the servers. */
 export interface SshAccess {

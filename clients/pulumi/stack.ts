@@ -1,12 +1,12 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
-import type { Deployed } from "../../core/state/deployed";
-import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../../core/config/engineValues";
-import { findProjectFolder, PACKAGE_ROOT } from "../project";
-import { addPassphraseFile, explainPassphraseError } from "./passphrase";
-import { readState } from "./readState";
-import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../../core/config/engineValues.ts";
+import { findProjectFolder, PACKAGE_ROOT } from "../project.ts";
+import { addPassphraseFile, explainPassphraseError } from "./passphrase.ts";
+import { readState } from "./readState.ts";
+import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec.ts";
 
 export interface StackOptions {
   name: string;

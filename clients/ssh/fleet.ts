@@ -1,7 +1,7 @@
-import type { ClusterSummary } from "../../core/plan/describe";
-import { readClusterOutputs } from "../pulumi/readClusterOutputs";
-import type { Stack } from "../pulumi/stack";
-import { SshClient } from "./sshClient";
+import type { ClusterSummary } from "../../core/plan/describe.ts";
+import { readClusterOutputs } from "../pulumi/readClusterOutputs.ts";
+import type { Stack } from "../pulumi/stack.ts";
+import { SshClient } from "./sshClient.ts";
 
 /** The stack outputs of the Pulumi program. */
 export interface ClusterOutputs extends ClusterSummary {

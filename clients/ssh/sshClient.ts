@@ -5,12 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Duplex, pipeline, type Readable } from "node:stream";
-import { quoteForShell } from "../../core/base/shell";
-import { exec, type ExecOptions, type ExecResult, requireSuccess } from "../exec";
-import { interruptSignal } from "../interruption";
-import { createPrivateFolder, ensureSocketFolder } from "../privateFolder";
-import type { SshAccess } from "../pulumi/sshAccess";
-import { readSshTimeout } from "./sshTimeout";
+import { quoteForShell } from "../../core/base/shell.ts";
+import { exec, type ExecOptions, type ExecResult, requireSuccess } from "../exec.ts";
+import { interruptSignal } from "../interruption.ts";
+import { createPrivateFolder, ensureSocketFolder } from "../privateFolder.ts";
+import type { SshAccess } from "../pulumi/sshAccess.ts";
+import { readSshTimeout } from "./sshTimeout.ts";
 
 /** The exit code with which ssh reports its own failure, as opposed to a failure of the remote command. */
 export const SSH_FAILURE_EXIT_CODE = 255;

@@ -6,9 +6,9 @@ import { text } from "node:stream/consumers";
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
-import { toOpenSshPrivateKey, sshFingerprint } from "../../core/secrets/openssh";
-import type { RecordedSshConnection } from "../../core/state/inventory";
-import { readSshTimeout } from "./sshTimeout";
+import { toOpenSshPrivateKey, sshFingerprint } from "../../core/secrets/openssh.ts";
+import type { RecordedSshConnection } from "../../core/state/inventory.ts";
+import { readSshTimeout } from "./sshTimeout.ts";
 
 export interface SshServer {
   name: string;

@@ -2,11 +2,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../exec";
-import { createPrivateFolder, ensureSocketFolder } from "../privateFolder";
-import type { SshAccess } from "../pulumi/sshAccess";
-import { SshClient } from "./sshClient";
-import { readSshTimeout } from "./sshTimeout";
+import { execOrThrow } from "../exec.ts";
+import { createPrivateFolder, ensureSocketFolder } from "../privateFolder.ts";
+import type { SshAccess } from "../pulumi/sshAccess.ts";
+import { SshClient } from "./sshClient.ts";
+import { readSshTimeout } from "./sshTimeout.ts";
 
 /** Runs `action` with a client for long sessions. Its key is held by a temporary ssh-agent, and never written to a file. */
 export async function withSshAgent<T>(access: SshAccess, action: (ssh: SshClient) => Promise<T>): Promise<T> {

@@ -1,13 +1,13 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../../core/diff/change";
-import { findDiskInService, getInstalledHostKey } from "../../core/diff/dedicatedHosts";
-import type { DedicatedHostsPlan, InternalServer, PlannedLoadBalancer, PlannedServer } from "../../core/plan/plan";
-import type { DerivedSecrets } from "../../core/secrets/derive";
-import type { DedicatedClusterRecord, DedicatedHostRecord } from "../../core/state/parseDedicatedHosts";
-import { DEDICATED_CLUSTER_TYPE, DEDICATED_HOST_TYPE } from "../../core/state/resources";
-import { formatDiskArguments } from "../../core/tiers/storage/storage";
-import type { BeforeServerStopHook, Machine, SshConnection } from "./machine";
-import { OwnedMachines } from "./owned";
+import type { Change } from "../../core/diff/change.ts";
+import { findDiskInService, getInstalledHostKey } from "../../core/hosts/diff/dedicatedHosts.ts";
+import type { DedicatedHostsPlan, InternalServer, PlannedLoadBalancer, PlannedServer } from "../../core/plan/plan.ts";
+import type { DerivedSecrets } from "../../core/secrets/derive.ts";
+import type { DedicatedClusterRecord, DedicatedHostRecord } from "../../core/hosts/state/parseDedicatedHosts.ts";
+import { DEDICATED_CLUSTER_TYPE, DEDICATED_HOST_TYPE } from "../../core/state/resources.ts";
+import { formatDiskArguments } from "../../core/tiers/storage/storage.ts";
+import type { BeforeServerStopHook, Machine, SshConnection } from "./machine.ts";
+import { OwnedMachines } from "./owned.ts";
 
 /** Empty hosts that the operator installed. Components record what a cloud's resources would tell the next run. */
 export class DedicatedMachines extends OwnedMachines {

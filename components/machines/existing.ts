@@ -1,17 +1,17 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { ExistingHost, SshLogin } from "../../core/config/hosts";
+import type { ExistingHost, SshLogin } from "../../core/hosts/hosts.ts";
 import {
   requireExistingHost,
   type Plan,
   type InternalServer,
   type PlannedLoadBalancer,
   listServers,
-} from "../../core/plan/plan";
-import { renderBalancerAdoptionSettings } from "../../core/render/existing";
-import { renderAppHostAdoptionSettings } from "../../core/tiers/app/render/adoption";
-import { renderServerFiles } from "../../core/render/files";
-import type { SampleAppFiles } from "../../core/tiers/app/samples";
-import type { SshConnection, Machine, MachineSource } from "./machine";
+} from "../../core/plan/plan.ts";
+import { renderBalancerAdoptionSettings } from "../../core/hosts/render/existing.ts";
+import { renderAppHostAdoptionSettings } from "../../core/tiers/app/render/adoption.ts";
+import { renderServerFiles } from "../../core/push/render/serverFiles.ts";
+import type { SampleAppFiles } from "../../core/tiers/app/samples.ts";
+import type { SshConnection, Machine, MachineSource } from "./machine.ts";
 
 /** Provides existing hosts as the stack's servers. Creates no cloud resources and calls no cloud provider. */
 export class ExistingMachines implements MachineSource {

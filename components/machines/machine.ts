@@ -1,5 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { InternalServer, PlannedLoadBalancer } from "../../core/plan/plan";
+import type { InternalServer, PlannedLoadBalancer } from "../../core/plan/plan.ts";
 
 /** The parameters of an SSH connection. Host keys are always verified, including the jump host's. */
 export interface SshConnection {

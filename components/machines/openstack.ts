@@ -1,21 +1,21 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../../core/diff/change";
-import { changesLoadBalancerAddresses } from "../../core/diff/transitions";
-import { type InternalServer, type CloudPlan, type PlannedLoadBalancer } from "../../core/plan/plan";
-import { planServerGroups } from "../../core/plan/serverGroups";
-import type { Server } from "../../core/plan/servers";
-import type { DerivedSecrets } from "../../core/secrets/derive";
-import { HOST_KEY_METADATA_KEY } from "../../core/plan/serverMetadata";
-import { attachDataVolume, declareDataVolume } from "../openstack/dataVolume";
-import type { FrontNetwork } from "../openstack/frontNetwork";
-import { Networks } from "../openstack/networks";
-import { SecurityGroups } from "../openstack/securityGroups";
-import { NovaServer, type PortArgs } from "../openstack/server";
-import type { BeforeServerStopHook, SshConnection, Machine } from "./machine";
-import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall";
-import type { PlannedAndDeployedServer } from "../../core/diff/matched";
-import { OwnedMachines } from "./owned";
+import type { Change } from "../../core/diff/change.ts";
+import { changesLoadBalancerAddresses } from "../../core/diff/transitions.ts";
+import { type InternalServer, type CloudPlan, type PlannedLoadBalancer } from "../../core/plan/plan.ts";
+import { planServerGroups } from "../../core/plan/serverGroups.ts";
+import type { Server } from "../../core/plan/servers.ts";
+import type { DerivedSecrets } from "../../core/secrets/derive.ts";
+import { HOST_KEY_METADATA_KEY } from "../../core/plan/serverMetadata.ts";
+import { attachDataVolume, declareDataVolume } from "../openstack/dataVolume.ts";
+import type { FrontNetwork } from "../openstack/frontNetwork.ts";
+import { Networks } from "../openstack/networks.ts";
+import { SecurityGroups } from "../openstack/securityGroups.ts";
+import { NovaServer, type PortArgs } from "../openstack/server.ts";
+import type { BeforeServerStopHook, SshConnection, Machine } from "./machine.ts";
+import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall.ts";
+import type { PlannedAndDeployedServer } from "../../core/diff/matched.ts";
+import { OwnedMachines } from "./owned.ts";
 
 /** Servers created in OpenStack, with the networks, security groups and keys that they need. */
 export class OpenStackMachines extends OwnedMachines {

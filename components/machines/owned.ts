@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { FloatingIps } from "../../core/config/spec";
-import { listInternalServers, type Plan } from "../../core/plan/plan";
-import type { DerivedSecrets } from "../../core/secrets/derive";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login";
-import type { MachineSource, SshConnection } from "./machine";
+import type { FloatingIps } from "../../core/config/spec.ts";
+import { listInternalServers, type Plan } from "../../core/plan/plan.ts";
+import type { DerivedSecrets } from "../../core/secrets/derive.ts";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login.ts";
+import type { MachineSource, SshConnection } from "./machine.ts";
 
 /** A source of servers that ha-cluster manages entirely. Their SSH keys are derived from the root secret. */
 export abstract class OwnedMachines implements MachineSource {

@@ -1,10 +1,10 @@
 import { setTimeout } from "node:timers/promises";
 import type { Unwrap } from "@pulumi/pulumi";
-import type { KeyPair } from "../../core/secrets/openssh";
-import { buildHostKeyScriptCommand, prependHostKeyToScript } from "../oneTimeCommands";
-import type { SshConnection } from "./machine";
-import { readSshTimeout } from "../../clients/ssh/sshTimeout";
-import { SshPool, keepProcessAlive } from "../../clients/ssh/sshPool";
+import type { KeyPair } from "../../core/secrets/openssh.ts";
+import { buildHostKeyScriptCommand, prependHostKeyToScript } from "../oneTimeCommands.ts";
+import type { SshConnection } from "./machine.ts";
+import { readSshTimeout } from "../../clients/ssh/sshTimeout.ts";
+import { SshPool, keepProcessAlive } from "../../clients/ssh/sshPool.ts";
 
 // User data stays readable for a server's lifetime: in Nova, on the config drive and in /var/lib/cloud. The host key in
 // it is therefore used for a single login, which installs the permanent key. A Command cannot do this, because it pins

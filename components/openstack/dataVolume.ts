@@ -1,8 +1,8 @@
 import * as openstack from "@pulumi/openstack";
 import type * as pulumi from "@pulumi/pulumi";
-import type { CloudPlan } from "../../core/plan/plan";
-import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
-import type { Server } from "../../core/plan/servers";
+import type { CloudPlan } from "../../core/plan/plan.ts";
+import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata.ts";
+import type { Server } from "../../core/plan/servers.ts";
 
 /** Where a volume's content came from. Cinder reports a new source after it restores a backup, for example. */
 const SOURCE_INPUTS = ["backupId", "snapshotId", "sourceVolId"];

@@ -1,8 +1,8 @@
 import * as openstack from "@pulumi/openstack";
 import type * as pulumi from "@pulumi/pulumi";
-import type { Plan } from "../../core/plan/plan";
-import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
-import { NEUTRON_TIMEOUTS } from "./timeouts";
+import type { Plan } from "../../core/plan/plan.ts";
+import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata.ts";
+import { NEUTRON_TIMEOUTS } from "./timeouts.ts";
 
 /**
  * Declares a Neutron network of the cluster.

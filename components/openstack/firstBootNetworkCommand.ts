@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { findInternalSubnet, internalGatewayOf, parseNetworkOrThrow } from "../../core/plan/addresses";
-import type { CloudPlan } from "../../core/plan/plan";
-import type { Server } from "../../core/plan/servers";
-import { readScript } from "../../core/scripts/readNodeFiles";
+import { findInternalSubnet, internalGatewayOf, parseNetworkOrThrow } from "../../core/plan/addresses.ts";
+import type { CloudPlan } from "../../core/plan/plan.ts";
+import type { Server } from "../../core/plan/servers.ts";
+import { readScript } from "../../core/push/readNodeFiles.ts";
 
 const SCRIPT_NAME = "first-boot-network.sh";
 
@@ -21,7 +21,7 @@ export function firstBootNetworkCommand(
   return [
     "sh",
     "-c",
-    readScript(join(__dirname, "../../core/scripts/first-boot", SCRIPT_NAME)),
+    readScript(join(import.meta.dirname, "../../core/push/on-demand", SCRIPT_NAME)),
     SCRIPT_NAME,
     withPrefixOf(findInternalSubnet(internal, server.internal)),
     withPrefixOf(internal.cidr),

@@ -1,12 +1,12 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { formatIp, nthIp } from "../../core/config/ip";
-import { parseNetworkOrThrow } from "../../core/plan/addresses";
-import type { Plan } from "../../core/plan/plan";
-import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
-import { declareNetwork } from "./declareNetwork";
-import { NEUTRON_TIMEOUTS } from "./timeouts";
-import { floatingIpName } from "../../core/state/resources";
+import { formatIp, nthIp } from "../../core/config/ip.ts";
+import { parseNetworkOrThrow } from "../../core/plan/addresses.ts";
+import type { Plan } from "../../core/plan/plan.ts";
+import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata.ts";
+import { declareNetwork } from "./declareNetwork.ts";
+import { NEUTRON_TIMEOUTS } from "./timeouts.ts";
+import { floatingIpName } from "../../core/state/resources.ts";
 
 /**
  * The load balancers' own network with `external.routed`, and its router to the provider's network. Neutron lets a

@@ -1,14 +1,14 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { networkContainsIp, parseIp } from "../../core/config/ip";
-import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses";
-import { listReservedVips } from "../../core/plan/addressPairs";
-import type { CloudPlan } from "../../core/plan/plan";
-import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
-import { declareNetwork } from "./declareNetwork";
-import type { FrontNetwork } from "./frontNetwork";
-import { NEUTRON_TIMEOUTS } from "./timeouts";
-import { vipPortName } from "../../core/state/resources";
+import { networkContainsIp, parseIp } from "../../core/config/ip.ts";
+import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses.ts";
+import { listReservedVips } from "../../core/plan/addressPairs.ts";
+import type { CloudPlan } from "../../core/plan/plan.ts";
+import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata.ts";
+import { declareNetwork } from "./declareNetwork.ts";
+import type { FrontNetwork } from "./frontNetwork.ts";
+import { NEUTRON_TIMEOUTS } from "./timeouts.ts";
+import { vipPortName } from "../../core/state/resources.ts";
 
 export interface NetworksArgs {
   plan: CloudPlan;

@@ -6,10 +6,10 @@ import {
   listRuleSources,
   type FirewallZone,
   listFirewallZones,
-} from "../../core/plan/firewall";
-import type { CloudPlan } from "../../core/plan/plan";
-import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
-import { SECURITY_GROUP_TIMEOUTS } from "./timeouts";
+} from "../../core/plan/firewall.ts";
+import type { CloudPlan } from "../../core/plan/plan.ts";
+import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata.ts";
+import { SECURITY_GROUP_TIMEOUTS } from "./timeouts.ts";
 
 export interface SecurityGroupsArgs {
   plan: CloudPlan;

@@ -6,14 +6,14 @@ import {
   HOST_KEY_METADATA_KEY,
   resourceDescriptionPrefix,
   clusterOwnerLabel,
-} from "../../core/plan/serverMetadata";
-import type { CloudPlan } from "../../core/plan/plan";
-import type { Server } from "../../core/plan/servers";
-import { sshFingerprint, type KeyPair } from "../../core/secrets/openssh";
-import { firstBootNetworkCommand } from "./firstBootNetworkCommand";
-import { NEUTRON_TIMEOUTS } from "./timeouts";
-import { formatSshUserAndKeyVersions } from "../../core/state/login";
-import { describeCloudInitLogin } from "../../core/render/describeCloudInitLogin";
+} from "../../core/plan/serverMetadata.ts";
+import type { CloudPlan } from "../../core/plan/plan.ts";
+import type { Server } from "../../core/plan/servers.ts";
+import { sshFingerprint, type KeyPair } from "../../core/secrets/openssh.ts";
+import { firstBootNetworkCommand } from "./firstBootNetworkCommand.ts";
+import { NEUTRON_TIMEOUTS } from "./timeouts.ts";
+import { formatSshUserAndKeyVersions } from "../../core/state/login.ts";
+import { describeCloudInitLogin } from "../../core/push/render/describeCloudInitLogin.ts";
 
 interface NovaServerArgs {
   plan: CloudPlan;

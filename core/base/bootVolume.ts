@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { defineStackKeyEffect, type StackKeyEffect } from "./effect";
-import { booleanSchema, docs, fieldDescriptions, text, wholeNumber } from "./fields";
+import { defineStackKeyEffect, type StackKeyEffect } from "./effect.ts";
+import { booleanSchema, docs, fieldDescriptions, text, wholeNumber } from "./fields.ts";
 
 /** A Cinder volume that Nova creates from the image, and uses as a server's root disk. */
 export interface BootVolume {

@@ -1,4 +1,4 @@
-import { type ConfigFile, file } from "./file";
+import { type ConfigFile, file } from "./file.ts";
 
 /* Sandboxing that limits what a compromised service can do. See systemd.exec(5); requires systemd 247 (Debian 11). */
 

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { EncryptedSecret } from "./encrypted";
+import { EncryptedSecret } from "./encrypted.ts";
 
 /** Describes a field for error messages: the expected value, and an example in YAML. */
 export interface FieldDescription {

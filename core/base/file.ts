@@ -12,7 +12,7 @@ export interface ConfigFile {
 export const SERVER_SCRIPTS_DIR = "/opt/ha-cluster";
 
 /**
- * The path of a server's pinned package versions, one "PACKAGE VERSION" per line; see core/scripts/push/packages.sh.
+ * The path of a server's pinned package versions, one "PACKAGE VERSION" per line; see core/push/server/packages.sh.
  */
 export const PINNED_PACKAGES_PATH = "/etc/ha-cluster/packages";
 

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { docs, fieldDescriptions, type StackKeyDocs, portSchema, text } from "./fields";
+import { docs, fieldDescriptions, type StackKeyDocs, portSchema, text } from "./fields.ts";
 
 const sshUserSchema = () => text("the name of a user with sudo", "ubuntu");
 const sshHostKeySchema = () => text("the public host key, one line", '"ssh-ed25519 AAAA…"');

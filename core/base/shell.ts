@@ -5,7 +5,7 @@ import { join } from "node:path";
 // line from its local copy of the script, because the copy on a server may be older or damaged.
 
 function findInScript(path: string, pattern: string): string {
-  const found = new RegExp(pattern, "m").exec(readFileSync(join(__dirname, "..", "..", path), "utf8"));
+  const found = new RegExp(pattern, "m").exec(readFileSync(join(import.meta.dirname, "..", "..", path), "utf8"));
   if (!found) throw new Error(`${path} has no line that matches ${pattern}`);
   return found[0];
 }

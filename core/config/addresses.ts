@@ -10,9 +10,9 @@ import {
   type Ip,
   type Network,
   type AddressRange,
-} from "./ip";
-import type { Problem } from "./problems";
-import { quote } from "./schema/messages";
+} from "./ip.ts";
+import type { Problem } from "./problems.ts";
+import { quote } from "./schema/messages.ts";
 
 /*
  * Parsers for the addresses in a stack file. Each function yields its problems and returns the parsed value, or

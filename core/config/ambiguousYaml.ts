@@ -1,8 +1,8 @@
 import { isAlias, isMap, isScalar, isSeq, Scalar } from "yaml";
-import type { Problem } from "./problems";
-import { findFieldDescription, mustRedactValueAtPath } from "./schema/introspect";
-import { stackFileSchema } from "./schema/stackFile";
-import { formatKeyPath, type KeyPathSegment } from "./schema/messages";
+import type { Problem } from "./problems.ts";
+import { findFieldDescription, mustRedactValueAtPath } from "./schema/introspect.ts";
+import { stackFileSchema } from "./schema/stackFile.ts";
+import { formatKeyPath, type KeyPathSegment } from "./schema/messages.ts";
 
 /*
  * Pulumi (gopkg.in/yaml.v3) accepts the number and date formats of YAML 1.1 as well as 1.2. It parses 051 as 41, while

@@ -1,20 +1,20 @@
-import type { Backup } from "../tiers/backup/backup";
-import { listReceivers } from "../tiers/monitoring/receivers";
-import { DEFAULT_KEEP_DAYS } from "../tiers/backup/schema";
-import { getDatabaseEngine } from "../tiers/database/engines";
-import { pickEngineSettings } from "../tiers/database/schema";
-import type { RequestCapacity } from "../tiers/app/capacity";
-import { countServersByDatacenter } from "../tiers/app/countServersByDatacenter";
-import { getAppRuntime } from "../tiers/app/runtimes";
-import { expandRuntimeShorthand } from "../tiers/app/runtimeShorthands";
-import { stripKeyComment } from "./checks/authorizedKeys";
-import { stripTrailingSlashes } from "./checks/routing";
-import { normalizeDate, servingDatacenterNames } from "./checks/quorum";
-import { resolveRouterIds } from "./checks/vrrp";
-import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../base/encrypted";
-import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseAddressRange } from "./ip";
-import { normalizePem } from "./pem";
-import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots";
+import type { Backup } from "../tiers/backup/backup.ts";
+import { listReceivers } from "../tiers/monitoring/receivers.ts";
+import { DEFAULT_KEEP_DAYS } from "../tiers/backup/schema.ts";
+import { getDatabaseEngine } from "../tiers/database/engines.ts";
+import { pickEngineSettings } from "../tiers/database/schema.ts";
+import type { RequestCapacity } from "../tiers/app/capacity.ts";
+import { countServersByDatacenter } from "../tiers/app/countServersByDatacenter.ts";
+import { getAppRuntime } from "../tiers/app/runtimes.ts";
+import { expandRuntimeShorthand } from "../tiers/app/runtimeShorthands.ts";
+import { stripKeyComment } from "./checks/authorizedKeys.ts";
+import { stripTrailingSlashes } from "../tiers/balancer/checks/routing.ts";
+import { normalizeDate, servingDatacenterNames } from "./checks/quorum.ts";
+import { resolveRouterIds } from "../tiers/balancer/checks/vrrp.ts";
+import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../base/encrypted.ts";
+import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseAddressRange } from "./ip.ts";
+import { normalizePem } from "./pem.ts";
+import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots.ts";
 import {
   type AppServers,
   type HealthCheck,
@@ -25,17 +25,17 @@ import {
   type Vip,
   type Vrrp,
   type Machines,
-} from "./spec";
-import { sortedKeys, sortedEntries } from "./schema/draft";
-import type { StackFile } from "./schema/stackFile";
-import { findGroupAccount, findOwnDatabase } from "../tiers/database/users/groupAccounts";
-import type { DatabaseAccess } from "../tiers/database/users/users";
-import type { ExistingHost, SshLogin, OsRelease } from "./hosts";
-import { normalizeReleasePath, pickAppOptions } from "../tiers/app/options";
-import { isJarRelease, RELEASE_JAR_NAME } from "../tiers/app/release";
-import { isDnsName } from "./addresses";
-import { type BackendOptions, backendOptionsSchema } from "./schema/haproxy";
-import { sortUnique } from "../base/sortUnique";
+} from "./spec.ts";
+import { sortedKeys, sortedEntries } from "./schema/draft.ts";
+import type { StackFile } from "./schema/stackFile.ts";
+import { findGroupAccount, findOwnDatabase } from "../tiers/database/users/groupAccounts.ts";
+import type { DatabaseAccess } from "../tiers/database/users/users.ts";
+import type { ExistingHost, SshLogin, OsRelease } from "../hosts/hosts.ts";
+import { normalizeReleasePath, pickAppOptions } from "../tiers/app/options.ts";
+import { isJarRelease, RELEASE_JAR_NAME } from "../tiers/app/release.ts";
+import { isDnsName } from "./addresses.ts";
+import { type BackendOptions, backendOptionsSchema } from "../tiers/balancer/schema/haproxy.ts";
+import { sortUnique } from "../base/sortUnique.ts";
 
 /**
  * Builds the spec from a valid stack file: applies the defaults that depend on other keys, normalizes addresses and

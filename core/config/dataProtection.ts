@@ -1,5 +1,5 @@
-import type { Problem } from "./problems";
-import type { Spec } from "./spec";
+import type { Problem } from "./problems.ts";
+import type { Spec } from "./spec.ts";
 
 type RawConfig = Record<string, unknown>;
 

@@ -1,10 +1,10 @@
-import { readNetwork } from "./addresses";
-import { hasKeyAtPath } from "./checks/machineSource";
-import { embedIpv4, formatIp, formatNetwork, type Network, nthIp, parseNetwork } from "./ip";
-import type { Problem } from "./problems";
-import { type PartialStackFile, sortedEntries, sortedKeys, validateSchema } from "./schema/draft";
-import { formatKeyPath } from "./schema/messages";
-import type { DeployedLayout } from "./slots";
+import { readNetwork } from "./addresses.ts";
+import { hasKeyAtPath } from "./checks/machineSource.ts";
+import { embedIpv4, formatIp, formatNetwork, type Network, nthIp, parseNetwork } from "./ip.ts";
+import type { Problem } from "./problems.ts";
+import { type PartialStackFile, sortedEntries, sortedKeys, validateSchema } from "./schema/draft.ts";
+import { formatKeyPath } from "./schema/messages.ts";
+import type { DeployedLayout } from "./slots.ts";
 
 type RawConfig = Record<string, unknown>;
 

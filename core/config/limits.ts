@@ -1,6 +1,6 @@
 import { CST, type Document, isAlias, isCollection, isNode, isPair, isScalar, Lexer, Parser } from "yaml";
-import type { Problem } from "./problems";
-import type { PartialStackFile } from "./schema/draft";
+import type { Problem } from "./problems.ts";
+import type { PartialStackFile } from "./schema/draft.ts";
 
 /** The limits of a stack file. Size, nodes and depth count each alias as the value that it stands for. */
 export const STACK_FILE_LIMITS = {

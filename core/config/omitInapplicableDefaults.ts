@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { listInapplicableKeys } from "./checks/machineSource";
-import { selectOwnKeys } from "./engineValues";
-import { applyProjectDefaults, type ProjectFile } from "./projectDefaults";
-import type { KeyPathSegment } from "./schema/messages";
-import { GENERATED_CONFIG_KEYS } from "./validateOwnConfigStack";
+import { listInapplicableKeys } from "./checks/machineSource.ts";
+import { selectOwnKeys } from "./engineValues.ts";
+import { applyProjectDefaults, type ProjectFile } from "./projectDefaults.ts";
+import type { KeyPathSegment } from "./schema/messages.ts";
+import { GENERATED_CONFIG_KEYS } from "../hosts/validateOwnConfigStack.ts";
 
 type Section = Record<KeyPathSegment, unknown>;
 

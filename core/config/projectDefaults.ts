@@ -1,5 +1,5 @@
-import { PULUMI_CONFIG_PREFIX } from "./engineValues";
-import type { Problem } from "./problems";
+import { PULUMI_CONFIG_PREFIX } from "./engineValues.ts";
+import type { Problem } from "./problems.ts";
 
 type ConfigMap = Record<string, unknown>;
 

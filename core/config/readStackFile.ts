@@ -1,20 +1,20 @@
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Document, isMap, isScalar, LineCounter, parseDocument, type ErrorCode, visit } from "yaml";
-import { EncryptedSecret } from "../base/encrypted";
-import { PULUMI_CONFIG_PREFIX, selectOwnKeys } from "./engineValues";
-import { checkDocumentLimits, checkTextLimits, STACK_FILE_LIMITS, FILE_TOO_LARGE_PROBLEM } from "./limits";
-import { omitInapplicableDefaults } from "./omitInapplicableDefaults";
-import type { Problem } from "./problems";
-import { type AmbiguousYamlValue, findAmbiguousValues } from "./ambiguousYaml";
+import { EncryptedSecret } from "../base/encrypted.ts";
+import { PULUMI_CONFIG_PREFIX, selectOwnKeys } from "./engineValues.ts";
+import { checkDocumentLimits, checkTextLimits, STACK_FILE_LIMITS, FILE_TOO_LARGE_PROBLEM } from "./limits.ts";
+import { omitInapplicableDefaults } from "./omitInapplicableDefaults.ts";
+import type { Problem } from "./problems.ts";
+import { type AmbiguousYamlValue, findAmbiguousValues } from "./ambiguousYaml.ts";
 import {
   addNamespace,
   applyProjectDefaults,
   checkProjectDefaults,
   NO_PROJECT_FILE,
   type ProjectFile,
-} from "./projectDefaults";
-import { checkWhitespace } from "./whitespace";
+} from "./projectDefaults.ts";
+import { checkWhitespace } from "./whitespace.ts";
 
 /**
  * Our own messages for common YAML syntax errors. The library's messages can quote the file, and so reveal a secret.

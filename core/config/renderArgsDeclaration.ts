@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import { buildKeySchemas } from "./jsonSchema";
+import { buildKeySchemas } from "./jsonSchema.ts";
 
 type Schema = z.core.JSONSchema.JSONSchema;
 

@@ -1,12 +1,12 @@
-import { sortedEntries } from "./schema/draft";
-import type { StackFile } from "./schema/stackFile";
+import { sortedEntries } from "./schema/draft.ts";
+import type { StackFile } from "./schema/stackFile.ts";
 import {
   SERVERS_PER_ADDRESS_SLOT,
   type Datacenter,
   type DeployedFrontNetwork,
   MAX_DATACENTERS,
   type Spec,
-} from "./spec";
+} from "./spec.ts";
 
 /**
  * The properties of a deployed cluster that stay the same unless the stack file overrides them. A new stack uses

@@ -1,14 +1,14 @@
-import type { BootVolume } from "../base/bootVolume";
-import type { RequestCapacity } from "../tiers/app/capacity";
-import type { Backup, BackupSecrets } from "../tiers/backup/backup";
-import type { ExistingBalancer, ExistingHost } from "./hosts";
-import type { ServerSettings } from "../tiers/database/serverSettings";
-import type { DatabaseAccess } from "../tiers/database/users/users";
-import type { StorageSpec } from "../tiers/storage/storage";
-import type { BackendOptions, HaproxySettings } from "./schema/haproxy";
-import type { AppOptions } from "../tiers/app/options";
-import type { MonitoringSpec } from "../tiers/monitoring/monitoring";
-import type { AlertReceivers } from "../tiers/monitoring/receivers";
+import type { BootVolume } from "../base/bootVolume.ts";
+import type { RequestCapacity } from "../tiers/app/capacity.ts";
+import type { Backup, BackupSecrets } from "../tiers/backup/backup.ts";
+import type { ExistingBalancer, ExistingHost } from "../hosts/hosts.ts";
+import type { ServerSettings } from "../tiers/database/serverSettings.ts";
+import type { DatabaseAccess } from "../tiers/database/users/users.ts";
+import type { StorageSpec } from "../tiers/storage/storage.ts";
+import type { BackendOptions, HaproxySettings } from "../tiers/balancer/schema/haproxy.ts";
+import type { AppOptions } from "../tiers/app/options.ts";
+import type { MonitoringSpec } from "../tiers/monitoring/monitoring.ts";
+import type { AlertReceivers } from "../tiers/monitoring/receivers.ts";
 
 /** A validated stack configuration, with all defaults filled in and all addresses in canonical form. */
 export interface Spec {
@@ -130,7 +130,7 @@ export const SERVERS_PER_ADDRESS_SLOT = 10;
 
 /**
  * The internal port on which an application server offers its current release to the rest of its group. Also set in
- * core/tiers/app/node/take-release.sh.
+ * core/tiers/app/server/take-release.sh.
  */
 export const RELEASE_TRANSFER_PORT = 9201;
 
@@ -245,7 +245,7 @@ export interface HealthCheck {
   host?: string;
   /** The HTTP status that the health check expects. By default, any status from 200 to 399. */
   status?: number;
-  /** Seconds between two health checks. The health check timing defaults are in core/plan/timers.ts. */
+  /** Seconds between two health checks. The health check timing defaults are in core/tiers/balancer/plan/timers.ts. */
   interval?: number;
   /** Seconds to wait for the health check response. */
   timeout?: number;

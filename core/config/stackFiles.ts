@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
-import { type ParsedStackFile, readProjectFile, readStackFile } from "./readStackFile";
-import type { ProjectFile } from "./projectDefaults";
-import type { Problem } from "./problems";
+import { type ParsedStackFile, readProjectFile, readStackFile } from "./readStackFile.ts";
+import type { ProjectFile } from "./projectDefaults.ts";
+import type { Problem } from "./problems.ts";
 
 /** A parsed stack file, with its path in the project and its stack name. */
 export interface NamedStackFile extends ParsedStackFile {

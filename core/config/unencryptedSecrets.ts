@@ -1,6 +1,6 @@
-import { EncryptedSecret } from "../base/encrypted";
-import type { Problem } from "./problems";
-import { formatKeyPath } from "./schema/messages";
+import { EncryptedSecret } from "../base/encrypted.ts";
+import type { Problem } from "./problems.ts";
+import { formatKeyPath } from "./schema/messages.ts";
 
 /** The keys that hold secrets, where `*` is any name. Pulumi itself requires `rootSecret` to be encrypted. */
 const SECRET_KEYS: [pattern: string, noun: string, advice: string][] = [

@@ -1,6 +1,6 @@
 import { CST, Lexer } from "yaml";
-import { formatLineLocation } from "./limits";
-import type { Problem } from "./problems";
+import { formatLineLocation } from "./limits.ts";
+import type { Problem } from "./problems.ts";
 
 /** Finds invisible characters that make a stack file mean something other than what an editor shows. */
 export function checkWhitespace(text: string): Problem | undefined {

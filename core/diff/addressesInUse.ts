@@ -1,5 +1,5 @@
-import type { DeployedAddressUsage } from "../plan/lint/tenants";
-import type { Deployed } from "../state/deployed";
+import type { DeployedAddressUsage } from "../plan/lint/tenants.ts";
+import type { Deployed } from "../state/deployed.ts";
 
 /** The VIPs and external addresses in the last configuration pushed to the load balancers, including existing hosts. */
 export function addressesInUse({ configs }: Pick<Deployed, "configs">): DeployedAddressUsage {

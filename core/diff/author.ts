@@ -1,7 +1,7 @@
-import { stripControlCharacters } from "../base/stripControlCharacters";
-import type { Deployed } from "../state/deployed";
-import type { RunAuthor } from "../state/inventory";
-import { mapValues } from "../base/records";
+import { stripControlCharacters } from "../base/stripControlCharacters.ts";
+import type { Deployed } from "../state/deployed.ts";
+import type { RunAuthor } from "../state/inventory.ts";
+import { mapValues } from "../base/records.ts";
 
 export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): string {
   const parts = [

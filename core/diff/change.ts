@@ -1,30 +1,30 @@
-import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume";
-import { type Plan, type PlannedServer, listServers } from "../plan/plan";
+import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume.ts";
+import { type Plan, type PlannedServer, listServers } from "../plan/plan.ts";
 import {
   type Deployed,
   type ServerResource,
   type ActiveSecretVersions,
   PUSH_STEPS,
   type PushStep,
-} from "../state/deployed";
-import { describeLostAccess } from "./describeLostAccess";
-import { type BackendTransition, planBackendTransition } from "./backendTransition";
-import { type SshAccessChanges, planSshAccess } from "./logins";
-import { type TemporaryServerConfig, planTemporaryConfigs, planConnectionDrainPause } from "./transitions";
-import { findServersWithRelease, hasIndependentReleases } from "./releases";
-import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves";
-import { planAccountLock } from "./groupDatabases";
-import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
-import { mayBeBlockedByPeerFirewall } from "./departures";
-import { findOutdatedPrefixLengths } from "./sshRoutes";
-import { listIrreplaceableResources } from "./irreplaceable";
-import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
-import { computePushTrigger, REMOVAL_REASON } from "../state/pushTriggers";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../state/login";
-import { mapValues } from "../base/records";
-import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
-import { type PermissionStatus, sortOutPermissions } from "./permissions";
-import { hasCloud, ownsServers } from "../base/machineSources";
+} from "../state/deployed.ts";
+import { describeLostAccess } from "../tiers/balancer/diff/describeLostAccess.ts";
+import { type BackendTransition, planBackendTransition } from "../tiers/balancer/diff/backendTransition.ts";
+import { type SshAccessChanges, planSshAccess } from "./logins.ts";
+import { type TemporaryServerConfig, planTemporaryConfigs, planConnectionDrainPause } from "./transitions.ts";
+import { findServersWithRelease, hasIndependentReleases } from "./releases.ts";
+import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves.ts";
+import { planAccountLock } from "./groupDatabases.ts";
+import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions.ts";
+import { mayBeBlockedByPeerFirewall } from "./departures.ts";
+import { findOutdatedPrefixLengths } from "./sshRoutes.ts";
+import { listIrreplaceableResources } from "./irreplaceable.ts";
+import type { MatchedServers, PlannedAndDeployedServer } from "./matched.ts";
+import { computePushTrigger, REMOVAL_REASON } from "../state/pushTriggers.ts";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../state/login.ts";
+import { mapValues } from "../base/records.ts";
+import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep.ts";
+import { type PermissionStatus, sortOutPermissions } from "./permissions.ts";
+import { hasCloud, ownsServers } from "../base/machineSources.ts";
 
 /** A server that will be resized or recreated. */
 export interface ServerResizeOrReplacement extends PlannedAndDeployedServer {

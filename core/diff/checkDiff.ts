@@ -1,11 +1,11 @@
-import { firstProblemPerPath, type Problem } from "../config/problems";
-import type { Secrets } from "../config/spec";
-import type { Plan } from "../plan/plan";
-import { type Change, type CloudFacts, type OperatorOverrides, NO_CLOUD_FACTS } from "./change";
-import { checkAddressConflicts } from "./checks/addresses";
-import { checkDatacenterRemoval } from "./checks/departures";
-import { checkServiceContinuity } from "./checks/endpoints";
-import { checkFirstIpv6Ports, checkHostChanges, checkOwnConfigUnchanged } from "./checks/hosts";
+import { firstProblemPerPath, type Problem } from "../config/problems.ts";
+import type { Secrets } from "../config/spec.ts";
+import type { Plan } from "../plan/plan.ts";
+import { type Change, type CloudFacts, type OperatorOverrides, NO_CLOUD_FACTS } from "./change.ts";
+import { checkAddressConflicts } from "./checks/addresses.ts";
+import { checkDatacenterRemoval } from "./checks/departures.ts";
+import { checkServiceContinuity } from "../tiers/balancer/diff/checkServiceContinuity.ts";
+import { checkFirstIpv6Ports, checkHostChanges, checkOwnConfigUnchanged } from "../hosts/diff/checkHosts.ts";
 import {
   checkDatabaseEngineUnchanged,
   checkFrontNetworkUnchanged,
@@ -16,33 +16,33 @@ import {
   checkAppRuntimesUnchanged,
   checkMachineSourceUnchanged,
   checkSshUser,
-} from "./checks/identity";
-import { checkServerStopConflicts, checkFailedServers, checkDecommissionSupport } from "./checks/machines";
+} from "./checks/identity.ts";
+import { checkServerStopConflicts, checkFailedServers, checkDecommissionSupport } from "./checks/machines.ts";
 import {
   checkPasswordVersionCount,
   checkHostKeyRotation,
   checkNewRootSecret,
   checkVrrpPasswordRotation,
-} from "./checks/secrets";
+} from "./checks/secrets.ts";
 import {
   checkStoresCanRotatePasswords,
   checkStoreRemoval,
   checkStoreDowngrades,
   checkStoreRecreation,
   checkStoreRestarts,
-} from "./checks/stores";
-import { checkTlsChange } from "./checks/tls";
+} from "./checks/stores.ts";
+import { checkTlsChange } from "./checks/tls.ts";
 import {
   checkReadPortReuse,
   checkTwoStepRolloutPrerequisites,
   checkVrrpTransition,
   checkVrrpChangeOnHosts,
-} from "./checks/transitions";
-import { checkZoneCapacity, checkZoneChanges } from "./checks/zones";
-import type { Deployed } from "../state/deployed";
-import { checkDatabaseSwitches } from "./groupDatabases";
-import { checkRootSecret } from "./rootSecret";
-import { checkStorageChange } from "./checks/storage";
+} from "./checks/transitions.ts";
+import { checkZoneCapacity, checkZoneChanges } from "./checks/zones.ts";
+import type { Deployed } from "../state/deployed.ts";
+import { checkDatabaseSwitches } from "./groupDatabases.ts";
+import { checkRootSecret } from "./rootSecret.ts";
+import { checkStorageChange } from "./checks/storage.ts";
 
 /**
  * Returns the reasons to refuse a change, each with a hint on how to make it safely. Examples are replacing, moving or

@@ -1,8 +1,8 @@
-import { RUN_ENV_VARIABLES } from "../base/switches";
-import type { Problem } from "../config/problems";
-import { parseRunNote, formatAuthor } from "./author";
-import type { LastRollout } from "../state/deployed";
-import type { RunAuthor } from "../state/inventory";
+import { RUN_ENV_VARIABLES } from "../base/switches.ts";
+import type { Problem } from "../config/problems.ts";
+import { parseRunNote, formatAuthor } from "./author.ts";
+import type { LastRollout } from "../state/deployed.ts";
+import type { RunAuthor } from "../state/inventory.ts";
 
 /** Whether this checkout's Git history lacks the commit or the stack file that the last `pulumi up` deployed. */
 export interface MissingGitHistory {

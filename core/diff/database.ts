@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Bind } from "../plan/haproxy";
-import type { Plan } from "../plan/plan";
-import { requireDatabaseCluster } from "../tiers/database/cluster";
-import { ServerConfig } from "../state/ServerFiles";
+import type { Bind } from "../tiers/balancer/plan/haproxy.ts";
+import type { Plan } from "../plan/plan.ts";
+import { requireDatabaseCluster } from "../tiers/database/cluster.ts";
+import { ServerConfig } from "../state/ServerFiles.ts";
 
 export const formatEndpoint = ({ address, port }: Bind): string => `${address}:${port}`;
 

@@ -1,7 +1,7 @@
-import type { Plan } from "../plan/plan";
-import { isGroupAccount } from "../tiers/database/users/groupAccounts";
-import { parseDatabaseAccess, type DatabaseUser, DATABASE_USERS_FILE } from "../tiers/database/users/users";
-import type { Deployed } from "../state/deployed";
+import type { Plan } from "../plan/plan.ts";
+import { isGroupAccount } from "../tiers/database/users/groupAccounts.ts";
+import { parseDatabaseAccess, type DatabaseUser, DATABASE_USERS_FILE } from "../tiers/database/users/users.ts";
+import type { Deployed } from "../state/deployed.ts";
 
 /**
  * Summary lines for added and removed databases and users, and for changed privileges. Printed until every node is

@@ -1,7 +1,7 @@
-import { getStoreNameOfServer } from "../tiers/store/stores";
-import type { Deployed, DeployedServer } from "../state/deployed";
-import type { PlannedAndDeployedServer } from "./matched";
-import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs";
+import { getStoreNameOfServer } from "../tiers/store/stores.ts";
+import type { Deployed, DeployedServer } from "../state/deployed.ts";
+import type { PlannedAndDeployedServer } from "./matched.ts";
+import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs.ts";
 
 /** Whether the firewall of a remaining peer may already block this database, witness or store server. */
 export function mayBeBlockedByPeerFirewall(

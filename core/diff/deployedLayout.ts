@@ -1,8 +1,8 @@
-import { parseIp, parseNetwork } from "../config/ip";
-import { UNKNOWN_DEPLOYMENT, NOTHING_DEPLOYED, type DeployedLayout } from "../config/slots";
-import { SERVERS_PER_ADDRESS_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec";
-import { type ServerPosition, serverPositionOfAddress } from "../plan/addresses";
-import type { Deployed, DeployedServer } from "../state/deployed";
+import { parseIp, parseNetwork } from "../config/ip.ts";
+import { UNKNOWN_DEPLOYMENT, NOTHING_DEPLOYED, type DeployedLayout } from "../config/slots.ts";
+import { SERVERS_PER_ADDRESS_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec.ts";
+import { type ServerPosition, serverPositionOfAddress } from "../plan/addresses.ts";
+import type { Deployed, DeployedServer } from "../state/deployed.ts";
 
 /**
  * Derives the slots (positions in the internal address range) of datacenters and application groups from the deployed

@@ -1,18 +1,18 @@
-import { bootVolumeChangeEffects } from "../base/bootVolume";
-import { APP_SETTING_CHANGE_EFFECTS } from "../tiers/app/effects";
+import { bootVolumeChangeEffects } from "../base/bootVolume.ts";
+import { APP_SETTING_CHANGE_EFFECTS } from "../tiers/app/effects.ts";
 import {
   defineStackKeyEffect,
   IMAGE_CHANGE_EFFECT,
   type StackKeyEffect,
   describeSshSettingChanges,
-} from "../base/effect";
-import { BACKUP_SETTING_CHANGE_EFFECTS } from "../tiers/backup/schema";
-import { ENGINE_SETTING_CHANGE_EFFECTS } from "../tiers/database/schema";
-import { STORE_SETTING_CHANGE_EFFECTS } from "../tiers/store/schema";
-import { DATABASE_ACCESS_CHANGE_EFFECTS } from "../tiers/database/users/schema";
-import { STORAGE_SETTING_CHANGE_EFFECTS } from "../tiers/storage/schema";
-import { HAPROXY_OPTION_CHANGE_EFFECTS } from "./haproxyEffects";
-import { MONITORING_CHANGE_EFFECTS } from "../tiers/monitoring/schema";
+} from "../base/effect.ts";
+import { BACKUP_SETTING_CHANGE_EFFECTS } from "../tiers/backup/schema.ts";
+import { ENGINE_SETTING_CHANGE_EFFECTS } from "../tiers/database/schema.ts";
+import { STORE_SETTING_CHANGE_EFFECTS } from "../tiers/store/schema.ts";
+import { DATABASE_ACCESS_CHANGE_EFFECTS } from "../tiers/database/users/schema.ts";
+import { STORAGE_SETTING_CHANGE_EFFECTS } from "../tiers/storage/schema.ts";
+import { HAPROXY_OPTION_CHANGE_EFFECTS } from "../tiers/balancer/diff/haproxyEffects.ts";
+import { MONITORING_CHANGE_EFFECTS } from "../tiers/monitoring/schema.ts";
 
 /** The effect of changing each stack key on a running cluster. `<name>` is any name that the operator chooses. */
 export const STACK_KEY_EFFECTS: Record<string, StackKeyEffect> = {

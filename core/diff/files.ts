@@ -1,7 +1,7 @@
-import type { SampleAppFiles } from "../tiers/app/samples";
-import { type Plan, listServers } from "../plan/plan";
-import { bundleFiles } from "../render/bundle";
-import { renderServerFiles } from "../render/files";
+import type { SampleAppFiles } from "../tiers/app/samples.ts";
+import { type Plan, listServers } from "../plan/plan.ts";
+import { bundleFiles } from "../push/render/bundle.ts";
+import { renderServerFiles } from "../push/render/serverFiles.ts";
 
 /** Renders each server's configuration files and joins them into one text bundle, by server ID. */
 export function renderConfigTextByServer(plan: Plan, samples: SampleAppFiles): Record<string, string> {

@@ -1,13 +1,13 @@
-import { sortUnique } from "../base/sortUnique";
-import type { Problem } from "../config/problems";
-import { formatKeyPath } from "../config/schema/messages";
-import type { Spec } from "../config/spec";
-import type { Plan } from "../plan/plan";
-import type { Deployed } from "../state/deployed";
-import { APP_ENV_FILE } from "../state/ServerFiles";
-import { findGroupAccount, listGroupAccountNames, NO_DATABASE } from "../tiers/database/users/groupAccounts";
-import { APP_DATABASE_NAME, DATABASE_USERS_FILE, parseDatabaseAccess } from "../tiers/database/users/users";
-import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
+import { sortUnique } from "../base/sortUnique.ts";
+import type { Problem } from "../config/problems.ts";
+import { formatKeyPath } from "../config/schema/messages.ts";
+import type { Spec } from "../config/spec.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Deployed } from "../state/deployed.ts";
+import { APP_ENV_FILE } from "../state/ServerFiles.ts";
+import { findGroupAccount, listGroupAccountNames, NO_DATABASE } from "../tiers/database/users/groupAccounts.ts";
+import { APP_DATABASE_NAME, DATABASE_USERS_FILE, parseDatabaseAccess } from "../tiers/database/users/users.ts";
+import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep.ts";
 
 type DeployedConfigs = Pick<Deployed, "configs">;
 

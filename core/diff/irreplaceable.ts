@@ -1,5 +1,5 @@
-import type { Server } from "../plan/servers";
-import type { Deployed, ServerResource } from "../state/deployed";
+import type { Server } from "../plan/servers.ts";
+import type { Deployed, ServerResource } from "../state/deployed.ts";
 
 /**
  * Whether the operator has told Pulumi to replace the resource, with `pulumi up --replace` or `pulumi state taint`.

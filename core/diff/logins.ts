@@ -1,8 +1,8 @@
-import type { SecretVersion } from "../plan/versions";
-import type { ActiveSecretVersions, OneTimeServerStep } from "../state/deployed";
-import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched";
-import { parseSshUserAndKeyVersions } from "../state/login";
-import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
+import type { SecretVersion } from "../plan/versions.ts";
+import type { ActiveSecretVersions, OneTimeServerStep } from "../state/deployed.ts";
+import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched.ts";
+import { parseSshUserAndKeyVersions } from "../state/login.ts";
+import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep.ts";
 
 /** Changes to SSH access on the deployed servers. */
 export interface SshAccessChanges {

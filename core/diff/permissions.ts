@@ -1,5 +1,5 @@
-import type { Deployed, Permissions } from "../state/deployed";
-import type { PlannedAndDeployedServer } from "./matched";
+import type { Deployed, Permissions } from "../state/deployed.ts";
+import type { PlannedAndDeployedServer } from "./matched.ts";
 
 /** Which of the stack file's `mayReplace` and `mayDestroy` still count. */
 export interface PermissionStatus {

@@ -1,6 +1,6 @@
 import type { Document } from "yaml";
-import type { Spec } from "../config/spec";
-import { allDatacenters } from "../config/slots";
+import type { Spec } from "../config/spec.ts";
+import { allDatacenters } from "../config/slots.ts";
 
 /**
  * Writes the slots (positions in the internal address range) and the internal network's original CIDR into a stack

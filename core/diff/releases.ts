@@ -1,7 +1,7 @@
-import type { Plan, PlannedAppServer } from "../plan/plan";
-import type { Deployed } from "../state/deployed";
-import { MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
-import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
+import type { Plan, PlannedAppServer } from "../plan/plan.ts";
+import type { Deployed } from "../state/deployed.ts";
+import { MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release.ts";
+import type { MatchedServers, PlannedAndDeployedServer } from "./matched.ts";
 
 /**
  * Chooses the server of each group that runs `migrate`: the one that ran it last if it still exists, otherwise another

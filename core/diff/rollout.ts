@@ -1,20 +1,20 @@
-import type { SampleAppFiles } from "../tiers/app/samples";
-import { digestPem } from "../plan/lint/chain";
-import type { Plan, PlannedServer } from "../plan/plan";
-import { listDistinctSites, planServedSite } from "../plan/servedSite";
-import { readServedSites } from "../state/legacy/readServedSites";
-import { isBackendTransitionDue } from "./backendTransition";
-import type { Change } from "./change";
-import type { Deployed } from "../state/deployed";
-import { renderConfigTextByServer } from "./files";
-import { listPermissionsUsedUp } from "./permissions";
-import { releaseChainOf, sortAppServersForRollout } from "./releases";
-import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
-import { getStoreNameOfServer } from "../tiers/store/stores";
-import { renderTemporaryBundle } from "./transitions";
-import { jumpHostDatacenterOf } from "../plan/servers";
-import { selectSecretVersionsToRecord, type RolloutRecord, type RolloutStep } from "../state/rolloutRecord";
-import { omitUndefined } from "../base/records";
+import type { SampleAppFiles } from "../tiers/app/samples.ts";
+import { digestPem } from "../tiers/balancer/plan/lint/chain.ts";
+import type { Plan, PlannedServer } from "../plan/plan.ts";
+import { listDistinctSites, planServedSite } from "../tiers/balancer/plan/servedSite.ts";
+import { readServedSites } from "../state/legacy/readServedSites.ts";
+import { isBackendTransitionDue } from "../tiers/balancer/diff/backendTransition.ts";
+import type { Change } from "./change.ts";
+import type { Deployed } from "../state/deployed.ts";
+import { renderConfigTextByServer } from "./files.ts";
+import { listPermissionsUsedUp } from "./permissions.ts";
+import { releaseChainOf, sortAppServersForRollout } from "./releases.ts";
+import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves.ts";
+import { getStoreNameOfServer } from "../tiers/store/stores.ts";
+import { renderTemporaryBundle } from "./transitions.ts";
+import { jumpHostDatacenterOf } from "../plan/servers.ts";
+import { selectSecretVersionsToRecord, type RolloutRecord, type RolloutStep } from "../state/rolloutRecord.ts";
+import { omitUndefined } from "../base/records.ts";
 
 /**
  * Whether roles must be updated one after another instead of in parallel. That is the case when a server will be

@@ -1,19 +1,19 @@
 import { createHash } from "node:crypto";
-import { ENCRYPTED_PLACEHOLDER } from "../base/encrypted";
-import type { Problem } from "../config/problems";
-import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec";
-import type { Plan } from "../plan/plan";
+import { ENCRYPTED_PLACEHOLDER } from "../base/encrypted.ts";
+import type { Problem } from "../config/problems.ts";
+import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec.ts";
+import type { Plan } from "../plan/plan.ts";
 import {
   rootSecretFingerprintOf,
   type SecretVersion,
   formatSecretVersion,
   type PlannedSecretVersions,
-} from "../plan/versions";
-import { DerivedSecrets } from "../secrets/derive";
-import type { Change } from "./change";
-import { checkRootSecretStrength } from "./checks/secrets";
-import type { Deployed } from "../state/deployed";
-import { parseSshUserAndKeyVersions } from "../state/login";
+} from "../plan/versions.ts";
+import { DerivedSecrets } from "../secrets/derive.ts";
+import type { Change } from "./change.ts";
+import { checkRootSecretStrength } from "./checks/secrets.ts";
+import type { Deployed } from "../state/deployed.ts";
+import { parseSshUserAndKeyVersions } from "../state/login.ts";
 
 /*
  * A new root secret changes every derived secret. The rotation code sees this as a new version of each secret, so it

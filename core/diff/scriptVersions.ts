@@ -1,8 +1,8 @@
-import { sortUnique } from "../base/sortUnique";
-import { type Plan, listServers, serverSoftwareOf } from "../plan/plan";
-import { groupBy } from "../plan/lint/report";
-import { type ScriptsWithRoles, selectScriptsForRole, computeScriptsVersion } from "../render/scripts";
-import type { Deployed } from "../state/deployed";
+import { sortUnique } from "../base/sortUnique.ts";
+import { type Plan, listServers, serverSoftwareOf } from "../plan/plan.ts";
+import { groupBy } from "../plan/lint/report.ts";
+import { type ScriptsWithRoles, selectScriptsForRole, computeScriptsVersion } from "../push/render/scripts.ts";
+import type { Deployed } from "../state/deployed.ts";
 
 /** Returns preview lines for servers that get new scripts: one per role and runtime, database engine or store. */
 export function describeScriptUpgrade(

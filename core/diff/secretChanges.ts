@@ -1,10 +1,10 @@
-import { sortUnique } from "../base/sortUnique";
-import type { Secrets } from "../config/spec";
-import { parseCertificates, formatIsoDate, digestPem, earliestCertificateExpiry } from "../plan/lint/chain";
-import type { Plan } from "../plan/plan";
-import type { DerivedSecrets } from "../secrets/derive";
-import type { Deployed, SecretFingerprints } from "../state/deployed";
-import { readServedSites } from "../state/legacy/readServedSites";
+import { sortUnique } from "../base/sortUnique.ts";
+import type { Secrets } from "../config/spec.ts";
+import { parseCertificates, formatIsoDate, digestPem, earliestCertificateExpiry } from "../tiers/balancer/plan/lint/chain.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { DerivedSecrets } from "../secrets/derive.ts";
+import type { Deployed, SecretFingerprints } from "../state/deployed.ts";
+import { readServedSites } from "../state/legacy/readServedSites.ts";
 
 type Fingerprinter = Pick<DerivedSecrets, "fingerprints">;
 

@@ -1,8 +1,8 @@
-import type { SecretVersion, PlannedSecretVersions } from "../plan/versions";
-import type { Deployed, PasswordRotationStep, LastRollout, ActiveSecretVersions } from "../state/deployed";
-import { withInitialVersions } from "../state/legacy/olderRecords";
-import { mapValues } from "../base/records";
-import { planOneTimeStep } from "./oneTimeStep";
+import type { SecretVersion, PlannedSecretVersions } from "../plan/versions.ts";
+import type { Deployed, PasswordRotationStep, LastRollout, ActiveSecretVersions } from "../state/deployed.ts";
+import { withInitialVersions } from "../state/legacy/olderRecords.ts";
+import { mapValues } from "../base/records.ts";
+import { planOneTimeStep } from "./oneTimeStep.ts";
 
 /**
  * The secret versions that may be in use during this run, with the configured one last. A new cluster has only the

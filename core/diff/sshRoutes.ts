@@ -1,8 +1,8 @@
-import { parseNetworkOrThrow } from "../plan/addresses";
-import type { Plan } from "../plan/plan";
-import type { Deployed, DeployedServer } from "../state/deployed";
-import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs";
-import type { MatchedServers, PlannedAndDeployedServer } from "./matched";
+import { parseNetworkOrThrow } from "../plan/addresses.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Deployed, DeployedServer } from "../state/deployed.ts";
+import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs.ts";
+import type { MatchedServers, PlannedAndDeployedServer } from "./matched.ts";
 
 /** The deployed servers that stay in the plan, and the IDs of the unreachable servers. */
 type ServerReachability = Pick<MatchedServers, "kept"> & { unreachable: readonly string[] };

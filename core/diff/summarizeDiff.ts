@@ -1,26 +1,26 @@
-import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume";
-import type { Role } from "../plan/servers";
-import { hasBuildStep } from "../tiers/app/options";
-import { ENVIRONMENT_FILE } from "../tiers/app/render/environment";
-import { type Change, serversToRepair } from "./change";
-import { type Deployed, type DeployedServer } from "../state/deployed";
-import { describeRelaxedHealthChecks } from "./backendTransition";
-import { describePermissions } from "./permissions";
-import type { PlannedServer } from "../plan/plan";
-import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release";
-import { APP_PACKAGES_FILE } from "../tiers/app/optionFiles";
-import { DATABASE_SHARE_FILE } from "../tiers/app/capacity";
-import { PROXY_CONFIG_PATHS, PROXY_UNIT } from "../tiers/app/proxy/proxyFiles";
-import { findGroupAccount } from "../tiers/database/users/groupAccounts";
-import { RUNTIMES } from "../tiers/app/runtimes";
-import { DATABASE_ENGINES } from "../tiers/database/engines";
-import { needsSampleAppRestart } from "../tiers/app/samples";
-import { renderStoreConfigFiles } from "../tiers/store/render/files";
-import { getStoreDefinition, describeMajorityLoss } from "../tiers/store/stores";
-import { SHARED_FOLDERS_FILE } from "../tiers/app/render/sharedFolders";
-import { changedFiles } from "../render/bundle";
-import { ServerConfig } from "../state/ServerFiles";
-import { PEER_TLS_FILE } from "../tiers/database/tls";
+import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume.ts";
+import type { Role } from "../plan/servers.ts";
+import { hasBuildStep } from "../tiers/app/options.ts";
+import { ENVIRONMENT_FILE } from "../tiers/app/render/environment.ts";
+import { type Change, serversToRepair } from "./change.ts";
+import { type Deployed, type DeployedServer } from "../state/deployed.ts";
+import { describeRelaxedHealthChecks } from "../tiers/balancer/diff/backendTransition.ts";
+import { describePermissions } from "./permissions.ts";
+import type { PlannedServer } from "../plan/plan.ts";
+import { RELEASE_RETENTION_PATH, TARGET_RELEASE_FILE } from "../tiers/app/release.ts";
+import { APP_PACKAGES_FILE } from "../tiers/app/optionFiles.ts";
+import { DATABASE_SHARE_FILE } from "../tiers/app/capacity.ts";
+import { PROXY_CONFIG_PATHS, PROXY_UNIT } from "../tiers/app/proxy/proxyFiles.ts";
+import { findGroupAccount } from "../tiers/database/users/groupAccounts.ts";
+import { RUNTIMES } from "../tiers/app/runtimes.ts";
+import { DATABASE_ENGINES } from "../tiers/database/engines.ts";
+import { needsSampleAppRestart } from "../tiers/app/samples.ts";
+import { renderStoreConfigFiles } from "../tiers/store/render/storeFiles.ts";
+import { getStoreDefinition, describeMajorityLoss } from "../tiers/store/stores.ts";
+import { SHARED_FOLDERS_FILE } from "../tiers/app/render/sharedFolders.ts";
+import { changedFiles } from "../push/render/bundle.ts";
+import { ServerConfig } from "../state/ServerFiles.ts";
+import { PEER_TLS_FILE } from "../tiers/database/tls.ts";
 
 const APP_RESTART_FILES = [
   "/etc/systemd/system/app.service",
@@ -64,7 +64,7 @@ const RECREATION_NOTICES: Record<Role, string> = {
 
 /**
  * Files whose change makes a load balancer hand over its VIPs first. Must match apply_load_balancer_config in
- * core/scripts/balancer/role-load-balancer.sh.
+ * core/tiers/balancer/server/role-load-balancer.sh.
  */
 const FILES_REQUIRING_VIP_HANDOVER =
   /^\/etc\/(haproxy|keepalived|systemd\/system\/keepalived\.service\.d|sysctl\.d)\/|^\/etc\/ha-cluster\/(addresses|packages)$/;

@@ -1,26 +1,26 @@
-import type { InterfaceAddress, Plan, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
-import { applyRolloutOverrides, type RolloutOverrides } from "../plan/transition";
-import type { Bind } from "../plan/haproxy";
-import { type BackendTransition, withTransitionalBackends } from "./backendTransition";
-import { renderTemporaryAppBundle } from "../state/temporaryAppBundle";
-import { requireDatabaseCluster } from "../tiers/database/cluster";
+import type { InterfaceAddress, Plan, PlannedLoadBalancer, PlannedServer } from "../plan/plan.ts";
+import { applyRolloutOverrides, type RolloutOverrides } from "../tiers/balancer/plan/transition.ts";
+import type { Bind } from "../tiers/balancer/plan/haproxy.ts";
+import { type BackendTransition, withTransitionalBackends } from "../tiers/balancer/diff/backendTransition.ts";
+import { renderTemporaryAppBundle } from "../state/temporaryAppBundle.ts";
+import { requireDatabaseCluster } from "../tiers/database/cluster.ts";
 import {
   pickOverridableVrrpSettings,
   type VrrpSettingsByInstance,
   getDeployedVrrpSettings,
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
-} from "./adverts";
-import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "./database";
-import type { Deployed } from "../state/deployed";
-import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs";
-import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched";
-import type { SampleAppFiles } from "../tiers/app/samples";
-import { bundleFiles } from "../render/bundle";
-import { internalGatewayOf } from "../plan/addresses";
-import { renderServerFiles } from "../render/files";
-import { ServerConfig } from "../state/ServerFiles";
-import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep";
+} from "../tiers/balancer/diff/adverts.ts";
+import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "./database.ts";
+import type { Deployed } from "../state/deployed.ts";
+import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs.ts";
+import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched.ts";
+import type { SampleAppFiles } from "../tiers/app/samples.ts";
+import { bundleFiles } from "../push/render/bundle.ts";
+import { internalGatewayOf } from "../plan/addresses.ts";
+import { renderServerFiles } from "../push/render/serverFiles.ts";
+import { ServerConfig } from "../state/ServerFiles.ts";
+import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep.ts";
 
 /**
  * A server's transitional configuration. It is needed when two sides must agree on a setting but are updated one server

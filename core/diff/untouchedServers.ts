@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Plan, serverSoftwareOf } from "../plan/plan";
-import { computeScriptsVersion, type ScriptsWithRoles, selectScriptsForRole } from "../render/scripts";
-import type { Change } from "./change";
-import { type Deployed, PUSH_STEPS } from "../state/deployed";
-import type { RolloutRecord } from "../state/rolloutRecord";
+import { type Plan, serverSoftwareOf } from "../plan/plan.ts";
+import { computeScriptsVersion, type ScriptsWithRoles, selectScriptsForRole } from "../push/render/scripts.ts";
+import type { Change } from "./change.ts";
+import { type Deployed, PUSH_STEPS } from "../state/deployed.ts";
+import type { RolloutRecord } from "../state/rolloutRecord.ts";
 
 /**
  * In a run that changes only applications, lists the servers of the other roles that receive nothing. If the run fails,

@@ -1,6 +1,6 @@
-import type { Role } from "../plan/servers";
-import type { PlannedServer } from "../plan/plan";
-import type { PlannedAndDeployedServer } from "./matched";
+import type { Role } from "../plan/servers.ts";
+import type { PlannedServer } from "../plan/plan.ts";
+import type { PlannedAndDeployedServer } from "./matched.ts";
 
 /** A load balancer or database that moves to another zone. */
 export interface ZoneMove {

@@ -1,6 +1,6 @@
-import { networkContainsIp, containsNetwork, type IpFamily, parseIp } from "../config/ip";
-import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../config/spec";
-import { parseNetworkOrThrow } from "./addresses";
+import { networkContainsIp, containsNetwork, type IpFamily, parseIp } from "../config/ip.ts";
+import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../config/spec.ts";
+import { parseNetworkOrThrow } from "./addresses.ts";
 
 /**
  * The allowed address pairs of a load balancer's external port: the VIPs, IPv4 first, so that adding IPv6 only appends

@@ -14,9 +14,9 @@ import {
   parseIp,
   parseNetwork,
   type Network,
-} from "../config/ip";
-import { type AppServers, SERVERS_PER_ADDRESS_SLOT, MAX_DATACENTERS, type Spec } from "../config/spec";
-import type { LoadBalancer, Role } from "./servers";
+} from "../config/ip.ts";
+import { type AppServers, SERVERS_PER_ADDRESS_SLOT, MAX_DATACENTERS, type Spec } from "../config/spec.ts";
+import type { LoadBalancer, Role } from "./servers.ts";
 
 /**
  * The offset of each role's first IP address in a network. A server's offset depends only on its

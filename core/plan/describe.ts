@@ -1,11 +1,11 @@
-import { formatEndpoint } from "../config/ip";
-import { toPublicAddress } from "./addresses";
-import { metricsBinds } from "./haproxy";
-import { type Plan, listServers } from "./plan";
-import type { SshLogin } from "../config/hosts";
-import { type AppServer, jumpHostDatacenterOf, type Server } from "./servers";
-import { getStoreDefinition } from "../tiers/store/stores";
-import { omitUndefined } from "../base/records";
+import { formatEndpoint } from "../config/ip.ts";
+import { toPublicAddress } from "./addresses.ts";
+import { metricsBinds } from "../tiers/balancer/plan/haproxy.ts";
+import { type Plan, listServers } from "./plan.ts";
+import type { SshLogin } from "../hosts/hosts.ts";
+import { type AppServer, jumpHostDatacenterOf, type Server } from "./servers.ts";
+import { getStoreDefinition } from "../tiers/store/stores.ts";
+import { omitUndefined } from "../base/records.ts";
 
 /** The summary of a cluster for operators: its addresses, its servers, and how to log in to them. */
 export interface ClusterSummary {

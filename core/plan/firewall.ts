@@ -1,13 +1,13 @@
-import { formatNetwork, parseNetwork } from "../config/ip";
-import { ACME_SHARE_PORT } from "./acme";
-import { RELEASE_TRANSFER_PORT, type Spec } from "../config/spec";
-import type { DatabaseCluster } from "../tiers/database/cluster";
-import { getDatabaseEngine, databasePortsOf } from "../tiers/database/engines";
-import { canWriteOnBothSides } from "../tiers/database/witness";
-import { METRICS_PORT, HAPROXY_PEERS_PORT } from "./haproxy";
-import { RELAY_VXLAN_PORT } from "./relay";
-import { planVipAddressPairs } from "./addressPairs";
-import { listServedIpv4Vips } from "./servedVips";
+import { formatNetwork, parseNetwork } from "../config/ip.ts";
+import { ACME_SHARE_PORT } from "../tiers/balancer/plan/acme.ts";
+import { RELEASE_TRANSFER_PORT, type Spec } from "../config/spec.ts";
+import type { DatabaseCluster } from "../tiers/database/cluster.ts";
+import { getDatabaseEngine, databasePortsOf } from "../tiers/database/engines.ts";
+import { canWriteOnBothSides } from "../tiers/database/witness.ts";
+import { METRICS_PORT, HAPROXY_PEERS_PORT } from "../tiers/balancer/plan/haproxy.ts";
+import { RELAY_VXLAN_PORT } from "../tiers/balancer/plan/relay.ts";
+import { planVipAddressPairs } from "./addressPairs.ts";
+import { listServedIpv4Vips } from "../tiers/balancer/plan/servedVips.ts";
 import type {
   AppServer,
   DatabaseServer,
@@ -16,13 +16,13 @@ import type {
   StorageServer,
   StoreServer,
   WitnessServer,
-} from "./servers";
-import { getStoreDefinition } from "../tiers/store/stores";
-import { HAPROXY_AGENT_PORT } from "../tiers/app/agent";
-import { BACKUP_PROXY_PORT } from "../tiers/backup/proxy";
-import { isStoreBackedUp } from "../tiers/store/backup";
-import { STORAGE_PORTS } from "../tiers/storage/storage";
-import { MONITORING_PORTS, needsNodeExporters } from "../tiers/monitoring/monitoring";
+} from "./servers.ts";
+import { getStoreDefinition } from "../tiers/store/stores.ts";
+import { HAPROXY_AGENT_PORT } from "../tiers/app/agent.ts";
+import { BACKUP_PROXY_PORT } from "../tiers/backup/proxy.ts";
+import { isStoreBackedUp } from "../tiers/store/backup.ts";
+import { STORAGE_PORTS } from "../tiers/storage/storage.ts";
+import { MONITORING_PORTS, needsNodeExporters } from "../tiers/monitoring/monitoring.ts";
 
 /** A firewall zone: one security group in the cloud, and one set of input rules on the servers. */
 export type FirewallZone = "lb-external" | "lb-internal" | "database" | "app" | "storage" | `store-${string}`;

@@ -1,11 +1,11 @@
-import type { Problem } from "../config/problems";
-import { UNKNOWN_DEPLOYMENT, type DeployedLayout } from "../config/slots";
-import type { Secrets, Spec } from "../config/spec";
-import { validate } from "../config/validate";
-import { checkPlan, listPlanWarnings } from "./lint/check";
-import { type Plan, createPlan } from "./plan";
-import { readOwnFiles } from "./ownConfig/ownFile";
-import { planOwnConfig } from "./ownConfig/planOwnConfig";
+import type { Problem } from "../config/problems.ts";
+import { UNKNOWN_DEPLOYMENT, type DeployedLayout } from "../config/slots.ts";
+import type { Secrets, Spec } from "../config/spec.ts";
+import { validate } from "../config/validate.ts";
+import { checkPlan, listPlanWarnings } from "./lint/check.ts";
+import { type Plan, createPlan } from "./plan.ts";
+import { readOwnFiles } from "../hosts/plan/ownConfig/ownFile.ts";
+import { planOwnConfig } from "../hosts/plan/ownConfig/planOwnConfig.ts";
 
 export type PlanResult =
   | { plan: Plan; spec: Spec; secrets: Secrets; problems: []; warnings: Problem[] }

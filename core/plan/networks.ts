@@ -1,5 +1,5 @@
-import type { Spec } from "../config/spec";
-import type { LoadBalancer } from "./servers";
+import type { Spec } from "../config/spec.ts";
+import type { LoadBalancer } from "./servers.ts";
 
 /** A network that a load balancer is attached to, with the addresses that should answer its pings. */
 export interface MonitoredNetwork {

@@ -1,4 +1,4 @@
-import type { OsRelease } from "../config/hosts";
+import type { OsRelease } from "../hosts/hosts.ts";
 
 /** The features of an OS release's keepalived, taken from its keepalived.conf(5) and tested with its daemon. */
 export interface KeepalivedFeatures {
@@ -100,7 +100,7 @@ export interface HaproxyFeatures {
   poolsConnectionsBySni: boolean;
   /** Whether haproxy supports `http-request normalize-uri` (from 2.4). */
   supportsNormalizeUri: boolean;
-  /** Whether haproxy has all keywords of core/render/backendOptions.ts, such as `http-after-response` (from 2.2). */
+  /** Whether haproxy has all keywords of core/tiers/balancer/render/backendOptions.ts, such as `http-after-response` (from 2.2). */
   supportsBackendOptions: boolean;
 }
 

@@ -1,6 +1,6 @@
-import type { ExistingHost } from "../config/hosts";
-import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS, type DedicatedHosts } from "../config/spec";
-import type { DatabaseCluster } from "../tiers/database/cluster";
+import type { ExistingHost } from "../hosts/hosts.ts";
+import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS, type DedicatedHosts } from "../config/spec.ts";
+import type { DatabaseCluster } from "../tiers/database/cluster.ts";
 import {
   computeExternalAddresses,
   computeInternalAddress,
@@ -8,20 +8,20 @@ import {
   type ServerPosition,
   appServerAddressIndex,
   serverIpv6Subnet,
-} from "./addresses";
+} from "./addresses.ts";
 import {
   planAppGroupSettings,
   planExistingAppServers,
   planUnmanagedBackends,
   planExistingLoadBalancers,
-} from "./existing";
-import { planFirewall, type Firewall } from "./firewall";
-import type { HaproxyPlan } from "./haproxy";
-import { planDatabaseShare } from "./planDatabaseShare";
-import { planHaproxy } from "./planHaproxy";
-import { type MonitoredNetwork, planMonitoredNetworks } from "./networks";
-import { planVipAddressPairs } from "./addressPairs";
-import { planConnectionRelay, type ConnectionRelay } from "./relay";
+} from "../hosts/plan/existing.ts";
+import { planFirewall, type Firewall } from "./firewall.ts";
+import type { HaproxyPlan } from "../tiers/balancer/plan/haproxy.ts";
+import { planDatabaseShare } from "../tiers/database/plan/planDatabaseShare.ts";
+import { planHaproxy } from "../tiers/balancer/plan/planHaproxy.ts";
+import { type MonitoredNetwork, planMonitoredNetworks } from "./networks.ts";
+import { planVipAddressPairs } from "./addressPairs.ts";
+import { planConnectionRelay, type ConnectionRelay } from "../tiers/balancer/plan/relay.ts";
 import type {
   AppServer,
   DatabaseServer,
@@ -32,16 +32,16 @@ import type {
   StoragePlan,
   StoreServer,
   WitnessServer,
-} from "./servers";
-import type { PlannedSecretVersions } from "./versions";
-import { basePriority, planVrrp, type SyncGroup } from "./vrrp";
-import { getStoreDefinition } from "../tiers/store/stores";
-import { computeFileSystemUuid } from "../tiers/storage/storage";
-import { planDatabase } from "./database/cluster";
-import { allDatacenters } from "../config/slots";
-import type { OwnConfigPlan } from "./ownConfig/planOwnConfig";
-import { needsNodeExporters } from "../tiers/monitoring/monitoring";
-import { hasCloud } from "../base/machineSources";
+} from "./servers.ts";
+import type { PlannedSecretVersions } from "./versions.ts";
+import { basePriority, planVrrp, type SyncGroup } from "../tiers/balancer/plan/vrrp.ts";
+import { getStoreDefinition } from "../tiers/store/stores.ts";
+import { computeFileSystemUuid } from "../tiers/storage/storage.ts";
+import { planDatabase } from "../tiers/database/plan/planDatabase.ts";
+import { allDatacenters } from "../config/slots.ts";
+import type { OwnConfigPlan } from "../hosts/plan/ownConfig/planOwnConfig.ts";
+import { needsNodeExporters } from "../tiers/monitoring/monitoring.ts";
+import { hasCloud } from "../base/machineSources.ts";
 
 /**
  * The complete design of a cluster: its servers, addresses, routing and firewall rules. The same validated stack file

@@ -1,4 +1,4 @@
-import { listServers, type Plan, type PlannedServer } from "./plan";
+import { listServers, type Plan, type PlannedServer } from "./plan.ts";
 
 /** A Nova server group, which keeps its members on different hypervisors. */
 export interface PlannedServerGroup {

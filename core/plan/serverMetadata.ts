@@ -1,4 +1,4 @@
-import type { Plan } from "./plan";
+import type { Plan } from "./plan.ts";
 
 /** The server metadata key that identifies the owning cluster. Its value comes from {@link clusterOwnerLabel}. */
 export const CUSTOMER_METADATA_KEY = "ha-cluster-customer";

@@ -1,9 +1,9 @@
-import type { DataDisk } from "../tiers/storage/storage";
-import type { BootVolume } from "../base/bootVolume";
-import type { ExistingBalancer, ExistingHost, OsRelease } from "../config/hosts";
-import type { RequestCapacity } from "../tiers/app/capacity";
-import type { AppOptions } from "../tiers/app/options";
-import type { ProxyTimeouts } from "../tiers/app/proxy/proxySettings";
+import type { DataDisk } from "../tiers/storage/storage.ts";
+import type { BootVolume } from "../base/bootVolume.ts";
+import type { ExistingBalancer, ExistingHost, OsRelease } from "../hosts/hosts.ts";
+import type { RequestCapacity } from "../tiers/app/capacity.ts";
+import type { AppOptions } from "../tiers/app/options.ts";
+import type { ProxyTimeouts } from "../tiers/app/proxy/proxySettings.ts";
 
 /** The server roles, in rollout order. */
 export const ROLES = ["load-balancer", "database", "witness", "store", "storage", "app-server"] as const;

@@ -1,8 +1,8 @@
-import type { NamedStackFile } from "../config/stackFiles";
-import type { Problem } from "../config/problems";
-import type { Spec } from "../config/spec";
-import { validate } from "../config/validate";
-import { type Plan, createPlan } from "./plan";
+import type { NamedStackFile } from "../config/stackFiles.ts";
+import type { Problem } from "../config/problems.ts";
+import type { Spec } from "../config/spec.ts";
+import { validate } from "../config/validate.ts";
+import { type Plan, createPlan } from "./plan.ts";
 
 /**
  * One customer of the provider, as described by its stack file. Its addresses must not conflict with another

@@ -1,4 +1,4 @@
-import type { SecretVersions } from "../config/spec";
+import type { SecretVersions } from "../config/spec.ts";
 
 /**
  * The version of a generated key or password: its rotation counter from the stack file. If it is derived from a

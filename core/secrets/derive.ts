@@ -1,13 +1,13 @@
 import { createHmac, createPrivateKey, hkdfSync, type KeyObject, scryptSync } from "node:crypto";
-import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec";
+import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec.ts";
 import {
   rootSecretFingerprintOf,
   secretVersionNumber,
   type SecretVersion,
   type PlannedSecretVersions,
-} from "../plan/versions";
-import { type KeyKind, type KeyPair, keyPairFromSeed, SEED_BYTES } from "./openssh";
-import { createCaCertificate, createServerCertificate } from "./x509";
+} from "../plan/versions.ts";
+import { type KeyKind, type KeyPair, keyPairFromSeed, SEED_BYTES } from "./openssh.ts";
+import { createCaCertificate, createServerCertificate } from "./x509.ts";
 
 /**
  * The prefix of version 2 root secrets. These are stretched with scrypt and salted with the cluster name, so each

@@ -1,7 +1,7 @@
 import { createHash, createPublicKey, type KeyObject, sign, X509Certificate } from "node:crypto";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
-import { signWithEcdsa } from "./signWithEcdsa";
+import { signWithEcdsa } from "./signWithEcdsa.ts";
 
 /*
  * Certificates use Ed25519 (RFC 8410) or deterministic ECDSA, so that the same keys produce the same PEM on every run.

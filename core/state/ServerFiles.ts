@@ -1,15 +1,15 @@
-import { splitConfigLines } from "../base/configLine";
-import { type HaproxySection, parseHaproxy } from "../base/parseHaproxy";
-import { parseKeepalived } from "../base/parseKeepalived";
-import { type Bind, DATABASE_FRONTEND } from "../plan/haproxy";
-import type { VirtualAddress } from "../plan/vrrp";
-import type { DatabaseTlsLevel } from "../tiers/database/tls";
-import { NFS_EXPORT_FILE, SHARED_MOUNT_UNIT_FILE } from "../tiers/app/render/sharedFolders";
-import type { InterfaceStanza } from "../render/network";
-import type { DeployedMachine } from "./inventory";
-import { parseBundle } from "../render/bundle";
-import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH, OWN_CONFIG_MARKER_PATH } from "../base/ownConfig";
-import { PINNED_PACKAGES_PATH, SYSCTL_FILE } from "../base/file";
+import { splitConfigLines } from "../base/configLine.ts";
+import { type HaproxySection, parseHaproxy } from "../tiers/balancer/parseHaproxy.ts";
+import { parseKeepalived } from "../tiers/balancer/parseKeepalived.ts";
+import { type Bind, DATABASE_FRONTEND } from "../tiers/balancer/plan/haproxy.ts";
+import type { VirtualAddress } from "../tiers/balancer/plan/vrrp.ts";
+import type { DatabaseTlsLevel } from "../tiers/database/tls.ts";
+import { NFS_EXPORT_FILE, SHARED_MOUNT_UNIT_FILE } from "../tiers/app/render/sharedFolders.ts";
+import type { InterfaceStanza } from "../push/render/network.ts";
+import type { DeployedMachine } from "./inventory.ts";
+import { parseBundle } from "../push/render/bundle.ts";
+import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH, OWN_CONFIG_MARKER_PATH } from "../base/ownConfig.ts";
+import { PINNED_PACKAGES_PATH, SYSCTL_FILE } from "../base/file.ts";
 
 export const APP_ENV_FILE = "/etc/ha-cluster/app.env";
 export const FIREWALL_FILE = "/etc/nftables.conf";
@@ -33,7 +33,7 @@ export interface DeployedVrrpInstance {
 }
 
 /**
- * Reads facts back from the files that core/render/ produced for one server, in this release or an earlier one. A file
+ * Reads facts back from the files that core/push/render/ produced for one server, in this release or an earlier one. A file
  * that the server does not have yields no facts.
  */
 export class ServerFiles {

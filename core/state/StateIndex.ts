@@ -1,5 +1,5 @@
-import type { ClusterSummary } from "../plan/describe";
-import { type StateResource, getUrnName, HA_CLUSTER_TYPE, unwrapSecrets } from "./resources";
+import type { ClusterSummary } from "../plan/describe.ts";
+import { type StateResource, getUrnName, HA_CLUSTER_TYPE, unwrapSecrets } from "./resources.ts";
 
 /** The resources of a Pulumi state, without the user's own and those that were replaced and are waiting to be deleted. */
 export class StateIndex {

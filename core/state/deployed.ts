@@ -1,12 +1,12 @@
-import type { BootVolume } from "../base/bootVolume";
-import type { ServedSite } from "../plan/servedSite";
-import type { Role } from "../plan/servers";
-import type { RecordedReleases } from "../tiers/app/release";
-import type { DeployedFrontNetwork, SecretVersions } from "../config/spec";
-import type { SecretVersion } from "../plan/versions";
-import type { ServerConfig } from "./ServerFiles";
-import type { CommandFacts } from "./commandText";
-import type { DeployedInventory, RunAuthor } from "./inventory";
+import type { BootVolume } from "../base/bootVolume.ts";
+import type { ServedSite } from "../tiers/balancer/plan/servedSite.ts";
+import type { Role } from "../plan/servers.ts";
+import type { RecordedReleases } from "../tiers/app/release.ts";
+import type { DeployedFrontNetwork, SecretVersions } from "../config/spec.ts";
+import type { SecretVersion } from "../plan/versions.ts";
+import type { ServerConfig } from "./ServerFiles.ts";
+import type { CommandFacts } from "./commandText.ts";
+import type { DeployedInventory, RunAuthor } from "./inventory.ts";
 
 /** The deployed state of a stack, parsed from the Pulumi state. */
 export interface Deployed extends DeployedInventory {

@@ -1,6 +1,6 @@
-import type { FloatingIps } from "../config/spec";
-import type { Role } from "../plan/servers";
-import type { DeploymentPart, PushedFile } from "./pushedFiles";
+import type { FloatingIps } from "../config/spec.ts";
+import type { Role } from "../plan/servers.ts";
+import type { DeploymentPart, PushedFile } from "./pushedFiles.ts";
 
 /** The part of {@link Deployed} that commands such as `verify` work with. */
 export interface DeployedInventory {

@@ -1,5 +1,5 @@
-import { ServerConfig } from "./ServerFiles";
-import type { Deployed } from "./deployed";
+import { ServerConfig } from "./ServerFiles.ts";
+import type { Deployed } from "./deployed.ts";
 
 /** Lists each configuration that a server may have: the one in the state, and any that an interrupted run was pushing. */
 export function listPossiblyDeployedConfigs(

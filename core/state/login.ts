@@ -1,5 +1,5 @@
-import type { Plan } from "../plan/plan";
-import { type SecretVersion, parseSecretVersion } from "../plan/versions";
+import type { Plan } from "../plan/plan.ts";
+import { type SecretVersion, parseSecretVersion } from "../plan/versions.ts";
 
 /**
  * Encodes a login for the state as `USER/SSH_KEY_VERSION/HOST_KEY_VERSION`, omitting trailing versions that are 1. User

@@ -1,16 +1,16 @@
-import type { ClusterSummary } from "../plan/describe";
-import { buildRecordByRole, type Role } from "../plan/servers";
+import type { ClusterSummary } from "../plan/describe.ts";
+import { buildRecordByRole, type Role } from "../plan/servers.ts";
 import {
   computeScriptsVersion,
   listSoftwareWithScripts,
   parseScriptManifest,
   type Scripts,
   selectScriptsForRole,
-} from "../render/scripts";
-import { parseBundleFiles, withOwnSecrets, describePushedScript } from "./pushedFiles";
-import { parseStep } from "./parseStep";
-import type { PortName } from "./deployed";
-import { StateIndex, readText, readInput, readNameWithoutSuffix } from "./StateIndex";
+} from "../push/render/scripts.ts";
+import { parseBundleFiles, withOwnSecrets, describePushedScript } from "./pushedFiles.ts";
+import { parseStep } from "./parseStep.ts";
+import type { PortName } from "./deployed.ts";
+import { StateIndex, readText, readInput, readNameWithoutSuffix } from "./StateIndex.ts";
 import {
   type StateResource,
   getUrnName,
@@ -26,11 +26,11 @@ import {
   unwrapSecrets,
   floatingIpName,
   DEDICATED_HOST_TYPE,
-} from "./resources";
-import type { DeployedInventory, DeployedMachine, RecordedSshConnection } from "./inventory";
-import { parseLegacyScripts } from "./legacy/olderRecords";
-import { mapValues, omitUndefined } from "../base/records";
-import { parseDedicatedHost } from "./parseDedicatedHosts";
+} from "./resources.ts";
+import type { DeployedInventory, DeployedMachine, RecordedSshConnection } from "./inventory.ts";
+import { parseLegacyScripts } from "./legacy/olderRecords.ts";
+import { mapValues, omitUndefined } from "../base/records.ts";
+import { parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
 
 /**
  * Reconstructs the machines from the state's resources. The stack outputs are unreliable for this: a failed `up` still

@@ -1,22 +1,22 @@
-import type { BootVolume } from "../base/bootVolume";
+import type { BootVolume } from "../base/bootVolume.ts";
 import {
   ADOPTED_METADATA_KEY,
   BOOT_VOLUME_METADATA_KEYS,
   HOST_KEY_METADATA_KEY,
   INCOMPLETE_RECOVERY_MARKER,
-} from "../plan/serverMetadata";
-import { parseStep } from "./parseStep";
-import { ServerConfig } from "./ServerFiles";
-import { listPortNames } from "./parseInventory";
-import { type DeployedServer, ONE_TIME_SERVER_STEPS } from "./deployed";
-import { StateIndex, readText } from "./StateIndex";
-import { type StateResource, INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE } from "./resources";
-import type { DeployedMachine } from "./inventory";
-import { includesPushEvent, REMOVAL_REASON } from "./pushTriggers";
-import { hasLegacyDecommissionScript } from "./legacy/olderRecords";
-import { omitUndefined } from "../base/records";
-import { type DedicatedHostRecord, parseDedicatedHost } from "./parseDedicatedHosts";
-import { type Role } from "../plan/servers";
+} from "../plan/serverMetadata.ts";
+import { parseStep } from "./parseStep.ts";
+import { ServerConfig } from "./ServerFiles.ts";
+import { listPortNames } from "./parseInventory.ts";
+import { type DeployedServer, ONE_TIME_SERVER_STEPS } from "./deployed.ts";
+import { StateIndex, readText } from "./StateIndex.ts";
+import { type StateResource, INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE } from "./resources.ts";
+import type { DeployedMachine } from "./inventory.ts";
+import { includesPushEvent, REMOVAL_REASON } from "./pushTriggers.ts";
+import { hasLegacyDecommissionScript } from "./legacy/olderRecords.ts";
+import { omitUndefined } from "../base/records.ts";
+import { type DedicatedHostRecord, parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
+import { type Role } from "../plan/servers.ts";
 
 type Metadata = Partial<Record<string, string>>;
 

@@ -1,14 +1,14 @@
-import { sortUnique } from "../base/sortUnique";
-import { INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata";
-import type { Role } from "../plan/servers";
-import type { RecordedReleases } from "../tiers/app/release";
-import { type RolloutRecord, readLastRollout, mapConfigTextsInRolloutRecord } from "./rolloutRecord";
-import { parseStep } from "./parseStep";
-import { ServerConfig } from "./ServerFiles";
-import { parseInventory } from "./parseInventory";
-import { type Deployed, type ServerResource, type DeployedServer, CLUSTER_STEPS, PUSH_STEPS } from "./deployed";
-import { StateIndex, readText, readInput, readNameWithoutSuffix } from "./StateIndex";
-import { parseServer } from "./parseServer";
+import { sortUnique } from "../base/sortUnique.ts";
+import { INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata.ts";
+import type { Role } from "../plan/servers.ts";
+import type { RecordedReleases } from "../tiers/app/release.ts";
+import { type RolloutRecord, readLastRollout, mapConfigTextsInRolloutRecord } from "./rolloutRecord.ts";
+import { parseStep } from "./parseStep.ts";
+import { ServerConfig } from "./ServerFiles.ts";
+import { parseInventory } from "./parseInventory.ts";
+import { type Deployed, type ServerResource, type DeployedServer, CLUSTER_STEPS, PUSH_STEPS } from "./deployed.ts";
+import { StateIndex, readText, readInput, readNameWithoutSuffix } from "./StateIndex.ts";
+import { parseServer } from "./parseServer.ts";
 import {
   type StateResource,
   type PendingOperation,
@@ -24,14 +24,14 @@ import {
   REMOTE_COMMAND_TYPE,
   unwrapSecrets,
   vipPortName,
-} from "./resources";
-import type { DeployedInventory } from "./inventory";
-import { listPossiblyDeployedConfigs } from "./listPossiblyDeployedConfigs";
-import { includesPushEvent } from "./pushTriggers";
-import { readLegacyPublicKey, readLegacySshUser, readLegacyRollout } from "./legacy/olderRecords";
-import { expandBundle, extractSharedFileContents } from "../render/bundle";
-import { mapValues, omitUndefined } from "../base/records";
-import { parseDedicatedCluster } from "./parseDedicatedHosts";
+} from "./resources.ts";
+import type { DeployedInventory } from "./inventory.ts";
+import { listPossiblyDeployedConfigs } from "./listPossiblyDeployedConfigs.ts";
+import { includesPushEvent } from "./pushTriggers.ts";
+import { readLegacyPublicKey, readLegacySshUser, readLegacyRollout } from "./legacy/olderRecords.ts";
+import { expandBundle, extractSharedFileContents } from "../push/render/bundle.ts";
+import { mapValues, omitUndefined } from "../base/records.ts";
+import { parseDedicatedCluster } from "../hosts/state/parseDedicatedHosts.ts";
 
 /** Parses the resources of a Pulumi state. If secrets stay encrypted, only secret files and SSH access are missing. */
 export function parseDeployedState(

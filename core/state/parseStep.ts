@@ -1,9 +1,9 @@
-import type { DeployedStep } from "./deployed";
-import { readInput } from "./StateIndex";
-import { type StateResource, unwrapSecrets } from "./resources";
-import { parseCommandText, withTrigger } from "./commandText";
-import { omitUndefined } from "../base/records";
-import { changedFiles } from "../render/bundle";
+import type { DeployedStep } from "./deployed.ts";
+import { readInput } from "./StateIndex.ts";
+import { type StateResource, unwrapSecrets } from "./resources.ts";
+import { parseCommandText, withTrigger } from "./commandText.ts";
+import { omitUndefined } from "../base/records.ts";
+import { changedFiles } from "../push/render/bundle.ts";
 
 export function parseStep(command: StateResource | undefined): DeployedStep {
   const [machine] = (unwrapSecrets(command?.inputs?.["triggers"]) ?? []) as (string | undefined)[];

@@ -1,4 +1,4 @@
-import type { LastRollout } from "./deployed";
+import type { LastRollout } from "./deployed.ts";
 
 /**
  * Computes the trigger: a comment in the remote command that pushes files to a server. Pulumi reruns a Command when its

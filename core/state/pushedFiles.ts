@@ -1,6 +1,6 @@
-import { SERVER_SCRIPTS_DIR } from "../base/file";
-import { expandBundle, parseBundle } from "../render/bundle";
-import { insertSecrets, OWN_SECRETS_FOLDER } from "../base/ownConfig";
+import { SERVER_SCRIPTS_DIR } from "../base/file.ts";
+import { expandBundle, parseBundle } from "../push/render/bundle.ts";
+import { insertSecrets, OWN_SECRETS_FOLDER } from "../base/ownConfig.ts";
 
 /** One of the three steps in which files are deployed to a server. */
 export type DeploymentPart = "scripts" | "secrets" | "config";
@@ -18,7 +18,7 @@ export interface PushedFile {
 }
 
 /**
- * Splits a file bundle, the text that carries a server's files, into those files. See core/render/bundle.ts.
+ * Splits a file bundle, the text that carries a server's files, into those files. See core/push/render/bundle.ts.
  *
  * @param texts the contents of files that the bundle refers to only by name. A file missing from `texts` comes from an
  * older ha-cluster version and is skipped.

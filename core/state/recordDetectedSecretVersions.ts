@@ -1,5 +1,5 @@
-import type { ActiveSecretVersions } from "./deployed";
-import { readInput } from "./StateIndex";
+import type { ActiveSecretVersions } from "./deployed.ts";
+import { readInput } from "./StateIndex.ts";
 import {
   type StateResource,
   type ExportedDeployment,
@@ -7,8 +7,8 @@ import {
   CLUSTER_TYPE,
   PROTECTION_TYPE,
   REMOTE_COMMAND_TYPE,
-} from "./resources";
-import { withLogin } from "./commandText";
+} from "./resources.ts";
+import { withLogin } from "./commandText.ts";
 
 /** The logins and secret versions found on the servers, to be written to the state. */
 export interface DetectedSecretVersions {

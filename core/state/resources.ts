@@ -1,4 +1,4 @@
-import { ROLE_BY_COMPONENT_TYPE, type Role } from "../plan/servers";
+import { ROLE_BY_COMPONENT_TYPE, type Role } from "../plan/servers.ts";
 
 /** One resource of a stack's state, as `pulumi stack export` prints it. */
 export interface StateResource {

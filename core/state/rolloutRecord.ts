@@ -1,9 +1,9 @@
-import type { ServedSite } from "../plan/servedSite";
-import type { Deployed, LastRollout, ActiveSecretVersions, Permissions } from "./deployed";
-import { includesPushEvent, rerunReasonAfterInterruption } from "./pushTriggers";
-import { withInitialVersions } from "./legacy/olderRecords";
-import { diffBundles, applyBundleDiff } from "../render/bundle";
-import { mapValues, omitUndefined } from "../base/records";
+import type { ServedSite } from "../tiers/balancer/plan/servedSite.ts";
+import type { Deployed, LastRollout, ActiveSecretVersions, Permissions } from "./deployed.ts";
+import { includesPushEvent, rerunReasonAfterInterruption } from "./pushTriggers.ts";
+import { withInitialVersions } from "./legacy/olderRecords.ts";
+import { diffBundles, applyBundleDiff } from "../push/render/bundle.ts";
+import { mapValues, omitUndefined } from "../base/records.ts";
 
 /**
  * The record of planned server updates that `pulumi up` saves in the state before it changes anything. The property

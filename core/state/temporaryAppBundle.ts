@@ -1,8 +1,8 @@
-import type { Plan, PlannedAppServer } from "../plan/plan";
-import { renderAppEnvironment } from "../tiers/app/render/files";
-import { bundleFiles, applyBundleDiff, fileInBundle } from "../render/bundle";
-import { renderAppSystemFiles } from "../tiers/app/render/server";
-import { APP_ENV_FILE, ServerConfig } from "./ServerFiles";
+import type { Plan, PlannedAppServer } from "../plan/plan.ts";
+import { renderAppEnvironment } from "../tiers/app/render/appFiles.ts";
+import { bundleFiles, applyBundleDiff, fileInBundle } from "../push/render/bundle.ts";
+import { renderAppSystemFiles } from "../tiers/app/render/server.ts";
+import { APP_ENV_FILE, ServerConfig } from "./ServerFiles.ts";
 
 /** Matches the lines of /etc/ha-cluster/app.env that set the database's host and ports. */
 const DATABASE_ENDPOINT_LINES = /^(DATABASE_(HOST|PORT|READ_PORT)=.*\n)+/m;

@@ -1,6 +1,6 @@
 /**
  * What a database engine or data store guarantees when its writer node fails, as verified by `ha-cluster drill`. Its
- * `on-demand/writes.sh` implements the functions listed in operations/drill/probes/writes.sh.
+ * `on-demand/writes.sh` implements the functions listed in commands/drill/probes/writes.sh.
  */
 export interface FailoverGuarantee {
   /** The longest write outage during a failover, in seconds. */

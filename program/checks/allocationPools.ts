@@ -1,8 +1,8 @@
 import * as openstack from "@pulumi/openstack";
-import { parseAddressRange } from "../../core/config/ip";
-import type { Problem } from "../../core/config/problems";
-import type { Plan } from "../../core/plan/plan";
-import { lookupOptions } from "../cloud/lookupOptions";
+import { parseAddressRange } from "../../core/config/ip.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import type { Plan } from "../../core/plan/plan.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /**
  * Warns about VIP ranges that overlap a Neutron allocation pool. It is only a warning, because Neutron ports reserve

@@ -1,16 +1,16 @@
 import * as openstack from "@pulumi/openstack";
-import type { CloudSession } from "../../clients/openstack/session";
-import { detectDebianRelease, type ImageLabels } from "../../core/base/detectDebianRelease";
-import type { Problem } from "../../core/config/problems";
-import { type Change, serversToCreate } from "../../core/diff/change";
-import { configKeyForImage } from "../../core/diff/checks/machines";
-import type { Plan, PlannedServer } from "../../core/plan/plan";
-import { getDatabaseEngine } from "../../core/tiers/database/engines";
-import type { DebianLimit } from "../../core/tiers/debianLimit";
-import { STORAGE_DEBIAN_LIMIT } from "../../core/tiers/storage/storage";
-import { STORES } from "../../core/tiers/store/stores";
-import { logWarnings } from "../report";
-import { lookupOptions } from "../cloud/lookupOptions";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { detectDebianRelease, type ImageLabels } from "../../core/base/detectDebianRelease.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { type Change, serversToCreate } from "../../core/diff/change.ts";
+import { configKeyForImage } from "../../core/diff/checks/machines.ts";
+import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
+import { getDatabaseEngine } from "../../core/tiers/database/engines.ts";
+import type { DebianLimit } from "../../core/tiers/debianLimit.ts";
+import { STORAGE_DEBIAN_LIMIT } from "../../core/tiers/storage/storage.ts";
+import { STORES } from "../../core/tiers/store/stores.ts";
+import { logWarnings } from "../report.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /** Refuses tiers and settings that don't work on their servers' Debian release. An unknown release passes. */
 export async function checkDebianLimits(

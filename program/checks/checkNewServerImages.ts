@@ -1,11 +1,11 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { detectDebianRelease } from "../../core/base/detectDebianRelease";
-import { formatProblem, type Problem } from "../../core/config/problems";
-import { type Change, serversToCreate } from "../../core/diff/change";
-import { configKeyForBootVolume, configKeyForImage } from "../../core/diff/checks/machines";
-import type { PlannedServer } from "../../core/plan/plan";
-import { lookupOptions } from "../cloud/lookupOptions";
+import { detectDebianRelease } from "../../core/base/detectDebianRelease.ts";
+import { formatProblem, type Problem } from "../../core/config/problems.ts";
+import { type Change, serversToCreate } from "../../core/diff/change.ts";
+import { configKeyForBootVolume, configKeyForImage } from "../../core/diff/checks/machines.ts";
+import type { PlannedServer } from "../../core/plan/plan.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /** Refuses an image from which a new server could not boot, or that ha-cluster does not support. */
 export async function checkNewServerImages(change: Change): Promise<Problem[]> {

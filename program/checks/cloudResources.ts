@@ -1,26 +1,26 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, type CloudFacts, managedServers, type OperatorOverrides } from "../../core/diff/change";
-import { configKeyForImage, configKeyForServer } from "../../core/diff/checks/machines";
-import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
-import type { Deployed } from "../../core/state/deployed";
-import { firstProblemPerPath, type Problem } from "../../core/config/problems";
-import { formatNameList } from "../../core/config/schema/messages";
-import type { Plan, PlannedServer } from "../../core/plan/plan";
-import type { CloudSession } from "../../clients/openstack/session";
-import { Nova } from "../../clients/openstack/nova";
-import { checkSubnetExists } from "../cloud/portAddresses";
-import { checkDebianLimits } from "./checkDebianLimits";
-import { checkNewServerImages } from "./checkNewServerImages";
-import { checkFlavors } from "./flavors";
-import { findImageId, checkImageOsReleases } from "./images";
-import { checkAppProcessesFitMemory } from "./memory";
-import { checkQuotas } from "./quota";
-import { checkTakenAddresses } from "./takenAddresses";
-import { checkCinderVolumes } from "./volumes";
-import { providerErrorMessage } from "../cloud/providerError";
-import type { MatchedServers, PlannedAndDeployedServer } from "../../core/diff/matched";
-import { lookupOptions } from "../cloud/lookupOptions";
+import { type Change, type CloudFacts, managedServers, type OperatorOverrides } from "../../core/diff/change.ts";
+import { configKeyForImage, configKeyForServer } from "../../core/diff/checks/machines.ts";
+import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
+import { formatNameList } from "../../core/config/schema/messages.ts";
+import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { Nova } from "../../clients/openstack/nova.ts";
+import { checkSubnetExists } from "../cloud/portAddresses.ts";
+import { checkDebianLimits } from "./checkDebianLimits.ts";
+import { checkNewServerImages } from "./checkNewServerImages.ts";
+import { checkFlavors } from "./flavors.ts";
+import { findImageId, checkImageOsReleases } from "./images.ts";
+import { checkAppProcessesFitMemory } from "./memory.ts";
+import { checkQuotas } from "./quota.ts";
+import { checkTakenAddresses } from "./takenAddresses.ts";
+import { checkCinderVolumes } from "./volumes.ts";
+import { providerErrorMessage } from "../cloud/providerError.ts";
+import type { MatchedServers, PlannedAndDeployedServer } from "../../core/diff/matched.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 

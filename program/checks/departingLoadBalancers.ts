@@ -1,9 +1,9 @@
 import { connect } from "node:net";
-import { RUN_ENV_VARIABLES } from "../../core/base/switches";
-import type { Change } from "../../core/diff/change";
-import { datacenterOf } from "../../core/diff/checks/departures";
-import type { Problem } from "../../core/config/problems";
-import { formatKeyPath } from "../../core/config/schema/messages";
+import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
+import type { Change } from "../../core/diff/change.ts";
+import { datacenterOf } from "../../core/diff/checks/departures.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { formatKeyPath } from "../../core/config/schema/messages.ts";
 
 /** The TCP connect timeout, long enough for a lost packet to be retransmitted. */
 const CONNECT_TIMEOUT_SECONDS = 8;

@@ -1,16 +1,16 @@
-import { canRotateVrrpPassword } from "../../core/diff/checks/secrets";
-import type { Deployed } from "../../core/state/deployed";
-import type { Problem } from "../../core/config/problems";
-import { formatNameList } from "../../core/config/schema/messages";
-import type { Secrets } from "../../core/config/spec";
-import { SshClient } from "../../clients/ssh/sshClient";
-import { type Plan, listServers } from "../../core/plan/plan";
-import { getPlannedSshAccess } from "../hosts/existing";
-import { SFTP_UNAVAILABLE_MESSAGE } from "../hosts/findings";
-import { checkTakeover, type TakeoverHost } from "../hosts/takeover/checkTakeover";
-import { type HostConfig, readHostConfig } from "../hosts/takeover/hostConfig";
-import { VRRP_PASSWORD_FILE } from "../../core/render/keepalived";
-import { DerivedSecrets } from "../../core/secrets/derive";
+import { canRotateVrrpPassword } from "../../core/diff/checks/secrets.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { formatNameList } from "../../core/config/schema/messages.ts";
+import type { Secrets } from "../../core/config/spec.ts";
+import { SshClient } from "../../clients/ssh/sshClient.ts";
+import { type Plan, listServers } from "../../core/plan/plan.ts";
+import { getPlannedSshAccess } from "../hosts/existing.ts";
+import { SFTP_UNAVAILABLE_MESSAGE } from "../hosts/findings.ts";
+import { checkTakeover, type TakeoverHost } from "../hosts/takeover/checkTakeover.ts";
+import { type HostConfig, readHostConfig } from "../hosts/takeover/hostConfig.ts";
+import { VRRP_PASSWORD_FILE } from "../../core/tiers/balancer/render/keepalived.ts";
+import { DerivedSecrets } from "../../core/secrets/derive.ts";
 
 /** Settings read over SSH from an existing host. The settings are missing if the host is unreachable. */
 export interface ExistingHostFacts {

@@ -1,11 +1,11 @@
 import * as openstack from "@pulumi/openstack";
-import { firstProblemPerPath, type Problem } from "../../core/config/problems";
-import { type Change, serversToCreate, serversToRepair } from "../../core/diff/change";
-import { configKeyForBootVolume, configKeyForFlavor } from "../../core/diff/checks/machines";
-import type { PlannedAndDeployedServer } from "../../core/diff/matched";
-import type { PlannedServer } from "../../core/plan/plan";
-import { providerErrorMessage } from "../cloud/providerError";
-import { lookupOptions } from "../cloud/lookupOptions";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
+import { type Change, serversToCreate, serversToRepair } from "../../core/diff/change.ts";
+import { configKeyForBootVolume, configKeyForFlavor } from "../../core/diff/checks/machines.ts";
+import type { PlannedAndDeployedServer } from "../../core/diff/matched.ts";
+import type { PlannedServer } from "../../core/plan/plan.ts";
+import { providerErrorMessage } from "../cloud/providerError.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 const FLAVOR_HINT = "use a name from `openstack flavor list`";
 

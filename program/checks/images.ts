@@ -1,15 +1,15 @@
 import * as openstack from "@pulumi/openstack";
-import { type Change, serversToRepair } from "../../core/diff/change";
-import { configKeyForImage } from "../../core/diff/checks/machines";
-import type { Deployed, DeployedServer } from "../../core/state/deployed";
-import { firstProblemPerPath, type Problem } from "../../core/config/problems";
-import { formatNameList } from "../../core/config/schema/messages";
-import type { Plan, PlannedServer } from "../../core/plan/plan";
-import { providerErrorMessage } from "../cloud/providerError";
-import type { PlannedAndDeployedServer } from "../../core/diff/matched";
-import { getDatabaseEngine } from "../../core/tiers/database/engines";
-import { getStoreDefinition } from "../../core/tiers/store/stores";
-import { lookupOptions } from "../cloud/lookupOptions";
+import { type Change, serversToRepair } from "../../core/diff/change.ts";
+import { configKeyForImage } from "../../core/diff/checks/machines.ts";
+import type { Deployed, DeployedServer } from "../../core/state/deployed.ts";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
+import { formatNameList } from "../../core/config/schema/messages.ts";
+import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
+import { providerErrorMessage } from "../cloud/providerError.ts";
+import type { PlannedAndDeployedServer } from "../../core/diff/matched.ts";
+import { getDatabaseEngine } from "../../core/tiers/database/engines.ts";
+import { getStoreDefinition } from "../../core/tiers/store/stores.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /** Returns the Glance id of the newest image with that name, or the reason why none was found. */
 export async function findImageId(name: string): Promise<{ id?: string; why?: string }> {

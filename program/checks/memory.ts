@@ -1,11 +1,11 @@
 import * as openstack from "@pulumi/openstack";
-import { configKeyForFlavor } from "../../core/diff/checks/machines";
-import { firstProblemPerPath, type Problem } from "../../core/config/problems";
-import { formatKeyPath } from "../../core/config/schema/messages";
-import type { Plan } from "../../core/plan/plan";
-import { isDefaultCapacity } from "../../core/tiers/app/capacity";
-import { getAppRuntime } from "../../core/tiers/app/runtimes";
-import { lookupOptions } from "../cloud/lookupOptions";
+import { configKeyForFlavor } from "../../core/diff/checks/machines.ts";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
+import { formatKeyPath } from "../../core/config/schema/messages.ts";
+import type { Plan } from "../../core/plan/plan.ts";
+import { isDefaultCapacity } from "../../core/tiers/app/capacity.ts";
+import { getAppRuntime } from "../../core/tiers/app/runtimes.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /**
  * Finds application server groups whose processes cannot fit into their servers' memory even with the smallest

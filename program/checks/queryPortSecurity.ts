@@ -1,7 +1,7 @@
-import type { CloudSession } from "../../clients/openstack/session";
-import type { Problem } from "../../core/config/problems";
-import type { Deployed } from "../../core/state/deployed";
-import type { Plan } from "../../core/plan/plan";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import type { Plan } from "../../core/plan/plan.ts";
 
 /**
  * Decides whether to enable port security on the cluster's networks, and checks it on the provider's. A new port

@@ -1,18 +1,18 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../../core/diff/change";
-import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/machines";
-import type { Deployed } from "../../core/state/deployed";
-import { firstProblemPerPath, type Problem } from "../../core/config/problems";
-import { internalSubnets } from "../../core/plan/addresses";
-import { listReservedVips } from "../../core/plan/addressPairs";
-import { listRuleSources, firewallZoneOf } from "../../core/plan/firewall";
-import type { Plan, PlannedServer } from "../../core/plan/plan";
-import { planServerGroups } from "../../core/plan/serverGroups";
-import type { CloudSession } from "../../clients/openstack/session";
-import { providerErrorMessage } from "../cloud/providerError";
-import { vipPortName } from "../../core/state/resources";
-import { lookupOptions } from "../cloud/lookupOptions";
+import type { Change } from "../../core/diff/change.ts";
+import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/machines.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
+import { internalSubnets } from "../../core/plan/addresses.ts";
+import { listReservedVips } from "../../core/plan/addressPairs.ts";
+import { listRuleSources, firewallZoneOf } from "../../core/plan/firewall.ts";
+import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
+import { planServerGroups } from "../../core/plan/serverGroups.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { providerErrorMessage } from "../cloud/providerError.ts";
+import { vipPortName } from "../../core/state/resources.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /** The remaining amount and the limit of one quota. Both are `Infinity` if it is unlimited. */
 interface QuotaHeadroom {

@@ -1,19 +1,19 @@
-import { formatRunNote } from "../../core/diff/author";
-import type { Deployed } from "../../core/state/deployed";
-import { checkDowngrade, checkOverwrite } from "../../core/diff/checkOverwrite";
-import type { Problem } from "../../core/config/problems";
-import { readProjectFile } from "../../core/config/readStackFile";
-import { getStackFilePath } from "../../core/config/stackFiles";
-import { exec } from "../../clients/exec";
-import { readDeploymentAuthor, findMissingHistory } from "../../clients/git";
-import { isInstallOutdated } from "../../clients/isInstallOutdated";
-import { PACKAGE_VERSION } from "../../clients/project";
-import type { CloudSession } from "../../clients/openstack/session";
-import { RunNotes } from "../cloud/runNotes";
-import { isTiedToDatacenter } from "../../core/plan/servers";
-import { getProjectRoot } from "../getProjectRoot";
-import { logWarnings } from "../report";
-import type { RunAuthor } from "../../core/state/inventory";
+import { formatRunNote } from "../../core/diff/author.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { checkDowngrade, checkOverwrite } from "../../core/diff/checkOverwrite.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { readProjectFile } from "../../core/config/readStackFile.ts";
+import { getStackFilePath } from "../../core/config/stackFiles.ts";
+import { exec } from "../../clients/exec.ts";
+import { readDeploymentAuthor, findMissingHistory } from "../../clients/git.ts";
+import { isInstallOutdated } from "../../clients/isInstallOutdated.ts";
+import { PACKAGE_VERSION } from "../../clients/project.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { RunNotes } from "../cloud/runNotes.ts";
+import { isTiedToDatacenter } from "../../core/plan/servers.ts";
+import { getProjectRoot } from "../getProjectRoot.ts";
+import { logWarnings } from "../report.ts";
+import type { RunAuthor } from "../../core/state/inventory.ts";
 
 /** Who started this `pulumi up`, and the problems to report if it would overwrite a newer deployment. */
 export interface DeploymentHistoryCheck {

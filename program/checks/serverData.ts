@@ -1,12 +1,12 @@
-import { SshPool } from "../../clients/ssh/sshPool";
-import type { Problem } from "../../core/config/problems";
-import { type Change, serversToRepair } from "../../core/diff/change";
-import { readScript } from "../../core/scripts/readNodeFiles";
-import type { Deployed } from "../../core/state/deployed";
-import { canHoldData, LIST_DATA_COMMAND, LIST_DATA_SCRIPT_PATH } from "../../core/tiers/app/serverData";
-import type { LoadedStack } from "../loadStack";
-import { listCloudServers } from "../lockCluster";
-import type { RunOptions } from "../options";
+import { SshPool } from "../../clients/ssh/sshPool.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { type Change, serversToRepair } from "../../core/diff/change.ts";
+import { readScript } from "../../core/push/readNodeFiles.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { canHoldData, LIST_DATA_COMMAND, LIST_DATA_SCRIPT_PATH } from "../../core/tiers/app/serverData.ts";
+import type { LoadedStack } from "../loadStack.ts";
+import { listCloudServers } from "../lockCluster.ts";
+import type { RunOptions } from "../options.ts";
 
 /** Returns a few of the data files of each server that answers, one per line, by host name. */
 type DataLister = (hostnames: string[]) => Promise<ReadonlyMap<string, string>>;

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { connect } from "node:net";
-import type { Problem } from "../../core/config/problems";
+import type { Problem } from "../../core/config/problems.ts";
 
 /**
  * Pulumi's official command plugin fails every login if the agent's socket is dead, although the stack has its own key.

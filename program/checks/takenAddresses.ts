@@ -1,12 +1,12 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Deployed } from "../../core/state/deployed";
-import type { Problem } from "../../core/config/problems";
-import type { Plan } from "../../core/plan/plan";
-import { providerErrorMessage } from "../cloud/providerError";
-import type { MatchedServers } from "../../core/diff/matched";
-import { vipPortName } from "../../core/state/resources";
-import { lookupOptions } from "../cloud/lookupOptions";
+import type { Deployed } from "../../core/state/deployed.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import type { Plan } from "../../core/plan/plan.ts";
+import { providerErrorMessage } from "../cloud/providerError.ts";
+import type { MatchedServers } from "../../core/diff/matched.ts";
+import { vipPortName } from "../../core/state/resources.ts";
+import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 export interface NewExternalAddress {
   path: string;

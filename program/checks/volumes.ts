@@ -1,16 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
-import { Cinder } from "../../clients/openstack/cinder";
-import type { CloudSession } from "../../clients/openstack/session";
-import { sortUnique } from "../../core/base/sortUnique";
-import { firstProblemPerPath, type Problem } from "../../core/config/problems";
-import { formatNameList } from "../../core/config/schema/messages";
-import { type Change, serversToCreate } from "../../core/diff/change";
-import { configKeyForBootVolume } from "../../core/diff/checks/machines";
-import type { Deployed } from "../../core/state/deployed";
-import type { Plan, PlannedServer } from "../../core/plan/plan";
-import { providerErrorMessage } from "../cloud/providerError";
-import { logWarnings } from "../report";
-import { computeQuotaHeadroom, findExceededQuotas } from "./quota";
+import { Cinder } from "../../clients/openstack/cinder.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { sortUnique } from "../../core/base/sortUnique.ts";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
+import { formatNameList } from "../../core/config/schema/messages.ts";
+import { type Change, serversToCreate } from "../../core/diff/change.ts";
+import { configKeyForBootVolume } from "../../core/diff/checks/machines.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
+import { providerErrorMessage } from "../cloud/providerError.ts";
+import { logWarnings } from "../report.ts";
+import { computeQuotaHeadroom, findExceededQuotas } from "./quota.ts";
 
 /** A volume to create or extend. */
 interface VolumeRequest {

@@ -1,25 +1,25 @@
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { Cinder } from "../../clients/openstack/cinder";
-import { Nova } from "../../clients/openstack/nova";
-import type { CloudSession } from "../../clients/openstack/session";
-import { PACKAGE_ROOT } from "../../clients/project";
-import { keepProcessAlive, SshPool, type SshServer } from "../../clients/ssh/sshPool";
-import type { BootVolume } from "../../core/base/bootVolume";
-import type { Problem } from "../../core/config/problems";
-import type { CloudFacts } from "../../core/diff/change";
-import { configKeyForBootVolume } from "../../core/diff/checks/machines";
-import type { PlannedAndDeployedServer } from "../../core/diff/matched";
-import { BOOT_VOLUME_METADATA_KEYS } from "../../core/plan/serverMetadata";
-import { readScript } from "../../core/scripts/readNodeFiles";
-import type { Deployed } from "../../core/state/deployed";
+import { Cinder } from "../../clients/openstack/cinder.ts";
+import { Nova } from "../../clients/openstack/nova.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { PACKAGE_ROOT } from "../../clients/project.ts";
+import { keepProcessAlive, SshPool, type SshServer } from "../../clients/ssh/sshPool.ts";
+import type { BootVolume } from "../../core/base/bootVolume.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import type { CloudFacts } from "../../core/diff/change.ts";
+import { configKeyForBootVolume } from "../../core/diff/checks/machines.ts";
+import type { PlannedAndDeployedServer } from "../../core/diff/matched.ts";
+import { BOOT_VOLUME_METADATA_KEYS } from "../../core/plan/serverMetadata.ts";
+import { readScript } from "../../core/push/readNodeFiles.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
 
 /*
  * Nova creates a boot volume together with its server, so it is not a Pulumi resource, and the provider would replace the
  * server to change its size. The size is therefore changed here, and recorded in the server's Nova metadata.
  */
 
-const GROW_SCRIPT = join(PACKAGE_ROOT, "core/scripts/on-demand/grow-root-disk.sh");
+const GROW_SCRIPT = join(PACKAGE_ROOT, "core/push/on-demand/grow-root-disk.sh");
 const GROW_TIMEOUT_SECONDS = 600;
 
 /** Reads the sizes that Nova has recorded, which the Pulumi state learns only in a refresh. */

@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import { Cinder } from "../../clients/openstack/cinder";
-import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
-import { canRegisterHooks } from "../../components/canRegisterHooks";
-import type { ServerResource } from "../../core/state/deployed";
+import { Cinder } from "../../clients/openstack/cinder.ts";
+import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
+import { canRegisterHooks } from "../../components/canRegisterHooks.ts";
+import type { ServerResource } from "../../core/state/deployed.ts";
 
 /**
  * Stops any replacement of these resources, whatever causes it. Pulumi has to create their successors first, and a hook

@@ -1,16 +1,16 @@
 import * as openstack from "@pulumi/openstack";
-import type { Change } from "../../core/diff/change";
-import { configKeyForAddressChange } from "../../core/diff/checks/addresses";
-import { changesLoadBalancerAddresses } from "../../core/diff/transitions";
-import { networkContainsIp, parseIp } from "../../core/config/ip";
-import type { Problem } from "../../core/config/problems";
-import { parseNetworkOrThrow } from "../../core/plan/addresses";
-import { ipRangeContains } from "../../core/plan/addressPairs";
-import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
-import type { CloudSession } from "../../clients/openstack/session";
-import { Neutron, type Subnet } from "../../clients/openstack/neutron";
-import { providerErrorMessage } from "./providerError";
-import { lookupOptions } from "./lookupOptions";
+import type { Change } from "../../core/diff/change.ts";
+import { configKeyForAddressChange } from "../../core/diff/checks/addresses.ts";
+import { changesLoadBalancerAddresses } from "../../core/diff/transitions.ts";
+import { networkContainsIp, parseIp } from "../../core/config/ip.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { parseNetworkOrThrow } from "../../core/plan/addresses.ts";
+import { ipRangeContains } from "../../core/plan/addressPairs.ts";
+import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { Neutron, type Subnet } from "../../clients/openstack/neutron.ts";
+import { providerErrorMessage } from "./providerError.ts";
+import { lookupOptions } from "./lookupOptions.ts";
 
 interface LoadBalancerAddressChange {
   node: PlannedLoadBalancer;

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as openstack from "@pulumi/openstack";
-import type { Change } from "../../core/diff/change";
-import { MOVE_VIA_UNUSED_ZONE_HINT, configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
-import type { Deployed } from "../../core/state/deployed";
-import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/diff/zoneMoves";
-import type { Problem } from "../../core/config/problems";
-import { formatNameList } from "../../core/config/schema/messages";
-import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
-import { capacityTestServerSelector, type NovaServer } from "../../clients/openstack/nova";
-import { lookupOptions } from "./lookupOptions";
+import type { Change } from "../../core/diff/change.ts";
+import { MOVE_VIA_UNUSED_ZONE_HINT, configKeyForAvailabilityZone } from "../../core/diff/checks/zones.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/diff/zoneMoves.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { formatNameList } from "../../core/config/schema/messages.ts";
+import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
+import { capacityTestServerSelector, type NovaServer } from "../../clients/openstack/nova.ts";
+import { lookupOptions } from "./lookupOptions.ts";
 
 /** The first Nova microversion that accepts `networks: "none"`. */
 const NO_NETWORK_MICROVERSION = "2.37";

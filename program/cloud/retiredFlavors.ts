@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
-import { Nova } from "../../clients/openstack/nova";
-import type { CloudSession } from "../../clients/openstack/session";
-import { INSTANCE_TYPE } from "../../core/state/resources";
-import { canRegisterHooks } from "../../components/canRegisterHooks";
-import type { Change, CloudFacts } from "../../core/diff/change";
-import type { Deployed } from "../../core/state/deployed";
+import { Nova } from "../../clients/openstack/nova.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { INSTANCE_TYPE } from "../../core/state/resources.ts";
+import { canRegisterHooks } from "../../components/canRegisterHooks.ts";
+import type { Change, CloudFacts } from "../../core/diff/change.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
 
 /*
  * When a server's flavor has been deleted, the OpenStack provider reads the flavor's name as empty, and then replaces

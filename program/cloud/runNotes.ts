@@ -1,6 +1,6 @@
-import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
-import type { NovaServer } from "../../clients/openstack/nova";
-import { sortUnique } from "../../core/base/sortUnique";
+import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
+import type { NovaServer } from "../../clients/openstack/nova.ts";
+import { sortUnique } from "../../core/base/sortUnique.ts";
 
 /**
  * The first Nova microversion with server descriptions. A server created by an older client has its name as

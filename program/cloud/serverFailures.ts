@@ -1,11 +1,11 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { type Change, serversToRepair } from "../../core/diff/change";
-import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/machines";
-import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones";
-import type { Problem } from "../../core/config/problems";
-import { Nova, type NovaServer } from "../../clients/openstack/nova";
-import { type CloudSession, isUnauthorized } from "../../clients/openstack/session";
-import type { PlannedServer } from "../../core/plan/plan";
+import { type Change, serversToRepair } from "../../core/diff/change.ts";
+import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/machines.ts";
+import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { Nova, type NovaServer } from "../../clients/openstack/nova.ts";
+import { type CloudSession, isUnauthorized } from "../../clients/openstack/session.ts";
+import type { PlannedServer } from "../../core/plan/plan.ts";
 
 /**
  * Describes a failed server with Nova's fault message. The provider only reports "unexpected state 'ERROR' …

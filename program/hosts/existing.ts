@@ -1,11 +1,11 @@
-import type { ExistingMachines, Secrets, Spec } from "../../core/config/spec";
-import { defaultTimeoutsInUse } from "../../core/plan/existing";
-import { requireExistingHost, type Plan, listServers, type PlannedServer } from "../../core/plan/plan";
-import type { HostRequirements } from "./expected";
-import { listAppHostPorts } from "../../core/tiers/app/render/adoption";
-import { getAppRuntime } from "../../core/tiers/app/runtimes";
-import { buildSshAccess, type SshAccess } from "../../clients/pulumi/sshAccess";
-import type { RecordedSshConnection } from "../../core/state/inventory";
+import type { ExistingMachines, Secrets, Spec } from "../../core/config/spec.ts";
+import { defaultTimeoutsInUse } from "../../core/hosts/plan/existing.ts";
+import { requireExistingHost, type Plan, listServers, type PlannedServer } from "../../core/plan/plan.ts";
+import type { HostRequirements } from "./expected.ts";
+import { listAppHostPorts } from "../../core/tiers/app/render/adoption.ts";
+import { getAppRuntime } from "../../core/tiers/app/runtimes.ts";
+import { buildSshAccess, type SshAccess } from "../../clients/pulumi/sshAccess.ts";
+import type { RecordedSshConnection } from "../../core/state/inventory.ts";
 
 /**
  * Derives the requirements for existing hosts (addresses, free ports, OS release) from the configuration and the

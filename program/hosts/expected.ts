@@ -1,4 +1,4 @@
-import type { OsRelease } from "../../core/config/hosts";
+import type { OsRelease } from "../../core/hosts/hosts.ts";
 
 /** The requirements that existing hosts must meet before ha-cluster deploys to them, derived from the plan. */
 export interface HostRequirements {

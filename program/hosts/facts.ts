@@ -1,4 +1,4 @@
-import type { Endpoint } from "./expected";
+import type { Endpoint } from "./expected.ts";
 
 /** The facts that the preflight script facts.sh reports for one host. */
 export interface HostFacts {

@@ -1,5 +1,5 @@
-import type { HostFacts } from "./facts";
-import type { OsRelease } from "../../core/config/hosts";
+import type { HostFacts } from "./facts.ts";
+import type { OsRelease } from "../../core/hosts/hosts.ts";
 
 /**
  * One result of a host's preflight check. A `problem` would make the deployment fail or cause damage. A `warning` is

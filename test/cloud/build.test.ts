@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../clients/pulumi/stack";
-import { temporaryFolder } from "../support/folder";
-import { readStateResources } from "./harness/deployedResources";
-import { AVOIDABLE_WARNING, openTestStack, stackFile, VIPS } from "./harness/support";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { readStateResources } from "./harness/deployedResources.ts";
+import { AVOIDABLE_WARNING, openTestStack, stackFile, VIPS } from "./harness/support.ts";
 
 describe("`pulumi up` builds the cluster on IPv4", () => {
   const folder = temporaryFolder();

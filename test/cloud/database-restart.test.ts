@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Nova } from "../../clients/openstack/nova";
-import { until } from "../../clients/poll";
-import { listNovaServers } from "./harness/deployedResources";
-import { cluster, lab } from "./harness/support";
+import { Nova } from "../../clients/openstack/nova.ts";
+import { until } from "../../clients/poll.ts";
+import { listNovaServers } from "./harness/deployedResources.ts";
+import { cluster, lab } from "./harness/support.ts";
 
 test("Galera restarts automatically after a clean shutdown of all nodes", async () => {
   const nova = new Nova(await lab.openSession());

@@ -1,9 +1,9 @@
-import "../../harness/isolateEnvironment";
+import "../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readInventory } from "../../operations/recover/inventory";
-import { readStateResources } from "./harness/deployedResources";
-import { routedProject } from "./harness/memberProject";
+import { readInventory } from "../../commands/recover/inventory.ts";
+import { readStateResources } from "./harness/deployedResources.ts";
+import { routedProject } from "./harness/memberProject.ts";
 
 test("`destroy` leaves nothing of the routed cluster in the state or in the cloud", async (t) => {
   const { stack, session } = await routedProject.open();

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { type LabDrillSetup, openLabDrillSetup } from "../../harness/labSetting";
-import { faultByName } from "../../operations/faults";
-import { conductDrill, type DrillResult } from "../../operations/drill/runTrial";
-import { computeDrillMetrics } from "../../operations/drill/figures";
-import { checkClusterHealth } from "../../operations/drill/health";
+import { type LabDrillSetup, openLabDrillSetup } from "../../dev/harness/labSetting.ts";
+import { faultByName } from "../../commands/drill/faults/index.ts";
+import { conductDrill, type DrillResult } from "../../commands/drill/runTrial.ts";
+import { computeDrillMetrics } from "../../commands/drill/figures.ts";
+import { checkClusterHealth } from "../../commands/drill/health.ts";
 import {
   NO_FAILED_REQUESTS_TEXT,
   type FailoverGuaranteeResult,
   checkFailoverGuarantees,
-} from "../../operations/drill/guarantees";
-import { until } from "../../clients/poll";
-import type { Stack } from "../../clients/pulumi/stack";
-import type { RequestAttempt } from "../../operations/traffic/gap";
-import { groupFailures } from "../../operations/traffic/summary";
-import { lab, STACK_NAME, openTestStack, stackFile } from "./harness/support";
-import { temporaryFolder } from "../support/folder";
-import { stolenCpuFraction, withCpuReadings } from "../support/cpuSteal";
+} from "../../commands/drill/guarantees.ts";
+import { until } from "../../clients/poll.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
+import { groupFailures } from "../../commands/drill/traffic/summary.ts";
+import { lab, STACK_NAME, openTestStack, stackFile } from "./harness/support.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { stolenCpuFraction, withCpuReadings } from "../support/cpuSteal.ts";
 
 /**
  * New connections per second to each of the eight URLs. The client, load balancers and applications share two cores.

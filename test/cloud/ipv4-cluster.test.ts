@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { tlsOptionsForUrl } from "../../harness/cluster";
-import { requestFromClient, requestFromLabHost } from "../../harness/http";
-import type { Stack } from "../../clients/pulumi/stack";
-import { CERTIFICATE } from "../support/specs";
-import { listNovaServers } from "./harness/deployedResources";
-import { createExternalPort, findPort } from "./harness/ports";
-import { CLIENT, cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support";
-import { temporaryFolder } from "../support/folder";
+import { tlsOptionsForUrl } from "../../dev/harness/cluster.ts";
+import { requestFromClient, requestFromLabHost } from "../../dev/harness/http.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import { CERTIFICATE } from "../support/specs.ts";
+import { listNovaServers } from "./harness/deployedResources.ts";
+import { createExternalPort, findPort } from "./harness/ports.ts";
+import { CLIENT, cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support.ts";
+import { temporaryFolder } from "../support/folder.ts";
 
 describe("a running cluster on IPv4", () => {
   const folder = temporaryFolder();

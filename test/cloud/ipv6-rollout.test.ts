@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../clients/pulumi/stack";
-import { CERTIFICATE } from "../support/specs";
-import { cluster, lab, openTestStack, stackFile, VIPS } from "./harness/support";
-import { temporaryFolder } from "../support/folder";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import { CERTIFICATE } from "../support/specs.ts";
+import { cluster, lab, openTestStack, stackFile, VIPS } from "./harness/support.ts";
+import { temporaryFolder } from "../support/folder.ts";
 
 const BOTH_FAMILIES = ["ipv4", "ipv6"] as const;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { requestFromClient } from "../../harness/http";
-import { until } from "../../clients/poll";
-import type { Stack } from "../../clients/pulumi/stack";
-import { setAllowedAddresses } from "./harness/ports";
-import { cluster, lab, openTestStack, stackFile, VIPS } from "./harness/support";
-import { temporaryFolder } from "../support/folder";
+import { requestFromClient } from "../../dev/harness/http.ts";
+import { until } from "../../clients/poll.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import { setAllowedAddresses } from "./harness/ports.ts";
+import { cluster, lab, openTestStack, stackFile, VIPS } from "./harness/support.ts";
+import { temporaryFolder } from "../support/folder.ts";
 
 const PAIRS = Object.values(VIPS).flatMap((vip) => [vip.ipv4, vip.ipv6]);
 const HEALTH4 = cluster.url("ipv4", "/healthz");

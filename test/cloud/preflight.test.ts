@@ -4,16 +4,16 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { stringify } from "yaml";
-import { StackFile } from "../../harness/stackFile";
-import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
-import { exec } from "../../clients/exec";
-import type { ClusterOutputs } from "../../clients/ssh/fleet";
-import { Stack } from "../../clients/pulumi/stack";
-import type { HostFinding } from "../../program/hosts/findings";
-import { temporaryFolder } from "../support/folder";
-import { parseLostRuleDigests } from "../support/handwrittenConfigs";
-import { setAllowedAddresses } from "./harness/ports";
-import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support";
+import { StackFile } from "../../dev/harness/stackFile.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths.ts";
+import { exec } from "../../clients/exec.ts";
+import type { ClusterOutputs } from "../../clients/ssh/fleet.ts";
+import { Stack } from "../../clients/pulumi/stack.ts";
+import type { HostFinding } from "../../program/hosts/findings.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { parseLostRuleDigests } from "../support/handwrittenConfigs.ts";
+import { setAllowedAddresses } from "./harness/ports.ts";
+import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support.ts";
 
 /** Builds a configuration that treats this cluster's load balancers as existing hosts. */
 function existingStack({ servers, sshPrivateKey, sshKnownHosts }: ClusterOutputs): object {
@@ -56,7 +56,7 @@ describe("preflight", () => {
   after(() => folder.remove());
 
   async function preflight(): Promise<{ code: number; findings: HostFinding[] }> {
-    const args = ["cli/bin.js", "preflight", "--stack", "hosts", "--config-file", file, "--json"];
+    const args = ["commands/bin.js", "preflight", "--stack", "hosts", "--config-file", file, "--json"];
     const env = { PULUMI_BACKEND_URL: `file://${folder.path}`, PULUMI_CONFIG_PASSPHRASE: LAB_PASSPHRASE };
     const result = await exec(process.execPath, args, { cwd: ROOT, env: { ...process.env, ...env } });
     assert.ok(result.code < 2, result.stderr);

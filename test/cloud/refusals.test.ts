@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { StackFile } from "../../harness/stackFile";
-import { Lab } from "../../clients/lab/lab";
-import type { Stack } from "../../clients/pulumi/stack";
-import { temporaryFolder } from "../support/folder";
-import { readStateResources, snapshotServers, withForcedReplacement } from "./harness/deployedResources";
-import { createExternalPort, deletePort } from "./harness/ports";
-import { lab, openTestStack, stackFile } from "./harness/support";
+import type { StackFile } from "../../dev/harness/stackFile.ts";
+import { Lab } from "../../clients/lab/lab.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { readStateResources, snapshotServers, withForcedReplacement } from "./harness/deployedResources.ts";
+import { createExternalPort, deletePort } from "./harness/ports.ts";
+import { lab, openTestStack, stackFile } from "./harness/support.ts";
 
 /** A dummy image whose metadata declares Debian 14. No server boots from it. */
 const DEBIAN_14_IMAGE = "ha-cluster-test-debian-14";

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { requestFromClient } from "../../harness/http";
-import { type StackFile } from "../../harness/stackFile";
-import { ROOT } from "../../clients/lab/paths";
-import { temporaryFolder } from "../support/folder";
-import { writeRelease } from "../support/sampleReleases";
-import { RandomInterruptions } from "./harness/randomInterruptions";
-import { cluster, lab, openTestStack, stackFile, runCli } from "./harness/support";
-import { withoutFailedRequests } from "./harness/withoutFailedRequests";
+import { requestFromClient } from "../../dev/harness/http.ts";
+import { type StackFile } from "../../dev/harness/stackFile.ts";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { writeRelease } from "../support/sampleReleases.ts";
+import { RandomInterruptions } from "./harness/randomInterruptions.ts";
+import { cluster, lab, openTestStack, stackFile, runCli } from "./harness/support.ts";
+import { withoutFailedRequests } from "./harness/withoutFailedRequests.ts";
 
 describe("rollouts without failed requests", () => {
   const folder = temporaryFolder();

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { buildLabClientCommand } from "../../clients/lab/lab";
-import { until } from "../../clients/poll";
-import type { Stack } from "../../clients/pulumi/stack";
-import type { ClusterSummary } from "../../core/plan/describe";
-import { SCRAPE_JOBS } from "../../core/tiers/monitoring/monitoring";
-import { requestFromClient } from "../../harness/http";
-import { StackFile } from "../../harness/stackFile";
-import { RecordingReceivers } from "../support/alertReceivers";
-import { routedProject as project } from "./harness/memberProject";
-import { AVOIDABLE_WARNING } from "./harness/support";
+import { buildLabClientCommand } from "../../clients/lab/lab.ts";
+import { until } from "../../clients/poll.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import type { ClusterSummary } from "../../core/plan/describe.ts";
+import { SCRAPE_JOBS } from "../../core/tiers/monitoring/monitoring.ts";
+import { requestFromClient } from "../../dev/harness/http.ts";
+import { StackFile } from "../../dev/harness/stackFile.ts";
+import { RecordingReceivers } from "../support/alertReceivers.ts";
+import { routedProject as project } from "./harness/memberProject.ts";
+import { AVOIDABLE_WARNING } from "./harness/support.ts";
 
 /** The client namespace's address on the network `public`. */
 const CLIENT_ADDRESS = "203.0.113.62";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
-import { exec } from "../../clients/exec";
-import { getLabStackStateFolder } from "../../clients/lab/paths";
-import type { Stack } from "../../clients/pulumi/stack";
-import { DerivedSecrets } from "../../core/secrets/derive";
-import { cluster, lab, openTestStack, STACK_NAME, stackFile } from "./harness/support";
-import { temporaryFolder } from "../support/folder";
+import { exec } from "../../clients/exec.ts";
+import { getLabStackStateFolder } from "../../clients/lab/paths.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import { DerivedSecrets } from "../../core/secrets/derive.ts";
+import { cluster, lab, openTestStack, STACK_NAME, stackFile } from "./harness/support.ts";
+import { temporaryFolder } from "../support/folder.ts";
 
 /** A `find` test that skips the gigabytes of files that are older than the cluster, such as those of its image. */
 function changedSinceBuild(): string {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../clients/pulumi/stack";
-import type { ClusterStatus } from "../../operations/status/status";
-import { temporaryFolder } from "../support/folder";
-import { cluster, runCliOrFail, openTestStack, stackFile, runCli } from "./harness/support";
-import { Verifier } from "./harness/verifier";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import type { ClusterStatus } from "../../commands/status/status.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { cluster, runCliOrFail, openTestStack, stackFile, runCli } from "./harness/support.ts";
+import { Verifier } from "./harness/verifier.ts";
 
 const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 

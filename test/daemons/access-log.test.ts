@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { until } from "../../clients/poll";
-import { ACCESS_LOG_PORT } from "../../core/plan/accessLog";
-import { createPlan } from "../../core/plan/plan";
-import { renderLoadBalancerFiles } from "../../core/render/files";
-import { formatAccessLogLine } from "../../operations/logs/formatAccessLogLine";
-import { temporaryFolder } from "../support/folder";
-import { dualStack, type RawStack, specOf } from "../support/specs";
-import { echoBackends, HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox";
-import { prepareReleaseRoots } from "./harness/roots";
-import { installFiles } from "./installFiles";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { until } from "../../clients/poll.ts";
+import { ACCESS_LOG_PORT } from "../../core/tiers/balancer/plan/accessLog.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { formatAccessLogLine } from "../../commands/logs/formatAccessLogLine.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { dualStack, type RawStack, specOf } from "../support/specs.ts";
+import { echoBackends, HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots } from "./harness/roots.ts";
+import { installFiles } from "./installFiles.ts";
 
-const SCRIPTS = join(ROOT, "core/scripts/balancer");
+const SCRIPTS = join(ROOT, "core/tiers/balancer/server");
 
 /** Like systemd, runs a command with the log's socket as its standard input. */
 const WITH_SOCKET = `perl -MIO::Socket::INET -e 'open STDIN, "<&", IO::Socket::INET->new(Proto => "udp", LocalAddr => "127.0.0.1:${ACCESS_LOG_PORT}"); exec @ARGV'`;

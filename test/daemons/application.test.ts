@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../clients/poll";
-import { createPlan } from "../../core/plan/plan";
-import { findImage } from "../machines/harness/image";
-import { dualStack, specOf } from "../support/specs";
-import { gunicornBackends } from "./harness/gunicorn";
-import { HaproxySandbox, VIP } from "./harness/haproxySandbox";
+import { until } from "../../clients/poll.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { findImage } from "../machines/harness/image.ts";
+import { dualStack, specOf } from "../support/specs.ts";
+import { gunicornBackends } from "./harness/gunicorn.ts";
+import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
 
 /** Redirects HTTP to HTTPS, as many frameworks do. Other responses contain the scheme and the health check count. */
 const WSGI = `import os

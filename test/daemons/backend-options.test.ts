@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { TYPESCRIPT_LOADER } from "../../clients/project";
-import { until } from "../../clients/poll";
-import { validate } from "../../core/config/validate";
-import { checkBackendOptions } from "../../core/plan/lint/backendOptions";
-import { checkListeners } from "../../core/plan/lint/listeners";
-import { createPlan, type PlannedLoadBalancer } from "../../core/plan/plan";
-import { renderCredentialFiles } from "../../core/render/backendOptions";
-import { renderLoadBalancerFiles } from "../../core/render/files";
-import { checkRenderedFiles } from "../../core/render/lint/lint";
-import { CERTIFICATE, type RawStack, specOf, stackOnExistingHosts } from "../support/specs";
-import { createSelfSignedPem } from "./installFiles";
-import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox";
-import { prepareReleaseRoots, TESTABLE_RELEASES } from "./harness/roots";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { TYPESCRIPT_LOADER } from "../../clients/project.ts";
+import { until } from "../../clients/poll.ts";
+import { validate } from "../../core/config/validate.ts";
+import { checkBackendOptions } from "../../core/tiers/balancer/plan/lint/backendOptions.ts";
+import { checkListeners } from "../../core/plan/lint/listeners.ts";
+import { createPlan, type PlannedLoadBalancer } from "../../core/plan/plan.ts";
+import { renderCredentialFiles } from "../../core/tiers/balancer/render/backendOptions.ts";
+import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { checkRenderedFiles } from "../../core/push/render/lint/lint.ts";
+import { CERTIFICATE, type RawStack, specOf, stackOnExistingHosts } from "../support/specs.ts";
+import { createSelfSignedPem } from "./installFiles.ts";
+import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots, TESTABLE_RELEASES } from "./harness/roots.ts";
 
 const [FIRST, SECOND, STOPPED, LOOPBACK] = ["198.51.100.31", "198.51.100.32", "198.51.100.33", "127.0.0.2"];
 const [OFFICE, BLOCKED, PROXY] = ["192.0.2.10", "192.0.2.11", "192.0.2.200"];
@@ -143,7 +143,7 @@ for (const release of TESTABLE_RELEASES)
         for (const { path, text } of renderCredentialFiles(validate(raw, "dev").secrets!)) tree.write(path, text);
         tree.write("/etc/resolv.conf", "nameserver 127.0.0.1\n");
         tree.write("/server.pem", SERVER_PEM);
-        const script = `${join(__dirname, "harness/protocolServers.ts")} ${tree.hostPath("/server.pem")}`;
+        const script = `${join(import.meta.dirname, "harness/protocolServers.ts")} ${tree.hostPath("/server.pem")}`;
         const [file, ...args] = enter(
           `cd ${ROOT}; exec ${process.execPath} --require '${TYPESCRIPT_LOADER}' ${script} ${FIRST} ${SECOND} ${LOOPBACK}`,
         );
@@ -230,7 +230,7 @@ for (const release of TESTABLE_RELEASES)
       const [socket, config] = ["/run/haproxy/admin.sock", "/etc/haproxy/haproxy.cfg"].map((path) =>
         sandbox.tree.hostPath(path),
       );
-      const state = sandbox.run(`cd ${ROOT}/core/scripts; STATE=/nonexistent; . balancer/haproxy-state.sh
+      const state = sandbox.run(`cd ${ROOT}/core/push; STATE=/nonexistent; . balancer/haproxy-state.sh
         sh push/ask.sh unix ${socket} 'show servers state' | render_server_state - ${config}`);
       assert.match(state, / named 1 named-1 198\.51\.100\.3\d 2 0 /);
       assert.doesNotMatch(state, /unchecked/);

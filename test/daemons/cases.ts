@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { createPlan, type Plan } from "../../core/plan/plan";
-import type { ConfigFile } from "../../core/base/file";
-import { renderAppServerFiles } from "../../core/tiers/app/render/server";
-import { renderDatabaseFiles } from "../../core/tiers/database/render/files";
-import { renderLoadBalancerFiles } from "../../core/render/files";
+import { createPlan, type Plan } from "../../core/plan/plan.ts";
+import type { ConfigFile } from "../../core/base/file.ts";
+import { renderAppServerFiles } from "../../core/tiers/app/render/server.ts";
+import { renderDatabaseFiles } from "../../core/tiers/database/render/databaseFiles.ts";
+import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
 import {
   dualStack,
   fullFeaturedStack,
@@ -14,10 +14,10 @@ import {
   type RawStack,
   stackWithRouting,
   specOf,
-} from "../support/specs";
-import { TESTABLE_RELEASES } from "./harness/roots";
-import { SAMPLES } from "../support/samples";
-import { type OsRelease, OS_RELEASES } from "../../core/config/hosts";
+} from "../support/specs.ts";
+import { TESTABLE_RELEASES } from "./harness/roots.ts";
+import { SAMPLES } from "../support/samples.ts";
+import { type OsRelease, OS_RELEASES } from "../../core/hosts/hosts.ts";
 
 export interface GoldenCase {
   /** Name of the golden file. */
@@ -28,7 +28,7 @@ export interface GoldenCase {
   files: ConfigFile[];
 }
 
-export const EXPECTED_FOLDER = join(__dirname, "expected");
+export const EXPECTED_FOLDER = join(import.meta.dirname, "expected");
 
 const POSTGRESQL = dualStack({ database: { engine: "postgresql", readPort: 5433 } });
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { createPlan } from "../../core/plan/plan";
-import { findImage } from "../machines/harness/image";
-import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../support/specs";
-import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox";
-import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
+import { createPlan } from "../../core/plan/plan.ts";
+import { findImage } from "../machines/harness/image.ts";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../support/specs.ts";
+import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 
 /** Every spelling of the headers that an application might trust as coming from a proxy. */
 const PROXY_HEADER_NAMES = [

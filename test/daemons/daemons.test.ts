@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { type GoldenCase, goldenCases } from "./cases";
-import { installFiles } from "./installFiles";
-import { isTestableRelease, type TestableRelease, prepareReleaseRoots } from "./harness/roots";
-import type { OverlayRoot } from "./harness/overlayRoot";
+import { type GoldenCase, goldenCases } from "./cases.ts";
+import { installFiles } from "./installFiles.ts";
+import { isTestableRelease, type TestableRelease, prepareReleaseRoots } from "./harness/roots.ts";
+import type { OverlayRoot } from "./harness/overlayRoot.ts";
 
 /** Each daemon's validation command, with an edit that the command must reject. */
 const VALIDATORS: {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../clients/poll";
-import { INITIAL_SECRET_VERSIONS } from "../../core/config/spec";
-import { DerivedSecrets } from "../../core/secrets/derive";
-import { databaseUrlTemplates } from "../../core/tiers/app/connectionUrls";
-import { findImage } from "../machines/harness/image";
-import { run } from "../machines/harness/shell";
-import type { Daemon } from "./harness/daemon";
-import { OverlayRoot } from "./harness/overlayRoot";
+import { until } from "../../clients/poll.ts";
+import { INITIAL_SECRET_VERSIONS } from "../../core/config/spec.ts";
+import { DerivedSecrets } from "../../core/secrets/derive.ts";
+import { databaseUrlTemplates } from "../../core/tiers/app/connectionUrls.ts";
+import { findImage } from "../machines/harness/image.ts";
+import { run } from "../machines/harness/shell.ts";
+import type { Daemon } from "./harness/daemon.ts";
+import { OverlayRoot } from "./harness/overlayRoot.ts";
 
 const VIP = "198.51.100.200";
 const ACCOUNT = { engine: "galera", database: "information_schema", user: "app", password: "secret" };

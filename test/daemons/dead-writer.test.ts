@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { createPlan } from "../../core/plan/plan";
-import { dualStack, specOf } from "../support/specs";
-import { HaproxySandbox } from "./harness/haproxySandbox";
-import { prepareReleaseRoots } from "./harness/roots";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { dualStack, specOf } from "../support/specs.ts";
+import { HaproxySandbox } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots } from "./harness/roots.ts";
 
 test("a client is disconnected if the writer goes down while HAProxy 3.0 connects to it", async () => {
   const planned = createPlan(specOf(dualStack()));
@@ -14,7 +14,7 @@ test("a client is disconnected if the writer goes down while HAProxy 3.0 connect
   for (const { haproxy } of planned.loadBalancers) haproxy.timers = { ...haproxy.timers, connect: 5 };
   const sandbox = await HaproxySandbox.open(planned, (await prepareReleaseRoots())["debian-13"]);
   try {
-    const ask = `sh ${join(ROOT, "core/scripts/push/ask.sh")} unix ${sandbox.tree.hostPath("/run/haproxy/admin.sock")}`;
+    const ask = `sh ${join(ROOT, "core/push/server/ask.sh")} unix ${sandbox.tree.hostPath("/run/haproxy/admin.sock")}`;
     const server = `database/${writer.hostname}`;
     const output = sandbox.run(`ip addr add ${address} dev lo
       ip link add dead type veth peer name void && ip link set dead up && ip link set void up

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { execOrThrow } from "../../clients/exec";
-import { loadPerlMonitorScript } from "../../operations/drill/watch";
-import { temporaryFolder } from "../support/folder";
+import { execOrThrow } from "../../clients/exec.ts";
+import { loadPerlMonitorScript } from "../../commands/drill/watch.ts";
+import { temporaryFolder } from "../support/folder.ts";
 
 const folder = temporaryFolder();
 after(() => folder.remove());

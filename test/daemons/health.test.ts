@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
-import { withTransitionalBackends } from "../../core/diff/backendTransition";
-import { until } from "../../clients/poll";
-import { createPlan, type Plan } from "../../core/plan/plan";
-import { stackOnExistingHosts, specOf } from "../support/specs";
-import { HaproxySandbox, VIP } from "./harness/haproxySandbox";
-import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
+import { withTransitionalBackends } from "../../core/tiers/balancer/diff/backendTransition.ts";
+import { until } from "../../clients/poll.ts";
+import { createPlan, type Plan } from "../../core/plan/plan.ts";
+import { stackOnExistingHosts, specOf } from "../support/specs.ts";
+import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 
 let roots: Record<TestableRelease, string>;
 before(async () => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { validate } from "../../core/config/validate";
-import { createPlan } from "../../core/plan/plan";
-import { renderCredentialFiles } from "../../core/render/backendOptions";
-import { CERTIFICATE, specOf, stackOnExistingHosts } from "../support/specs";
-import { LEAF } from "../unit/core/plan/certificates.fixture";
-import { echoBackends, HaproxySandbox, VIP } from "./harness/haproxySandbox";
-import { prepareReleaseRoots, TESTABLE_RELEASES } from "./harness/roots";
+import { validate } from "../../core/config/validate.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { renderCredentialFiles } from "../../core/tiers/balancer/render/backendOptions.ts";
+import { CERTIFICATE, specOf, stackOnExistingHosts } from "../support/specs.ts";
+import { LEAF } from "../unit/core/plan/certificates.fixture.ts";
+import { echoBackends, HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots, TESTABLE_RELEASES } from "./harness/roots.ts";
 
 const PROXY = "192.0.2.200";
 const FORWARDED_HTTPS = "-H 'X-Forwarded-Proto: https'";

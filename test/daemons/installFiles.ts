@@ -1,9 +1,9 @@
 import { execFileSync, type ExecFileSyncOptionsWithStringEncoding } from "node:child_process";
 import { basename } from "node:path";
-import { renderVrrpPassword } from "../../core/render/keepalived";
-import type { ConfigFile } from "../../core/base/file";
-import { readScripts } from "../machines/harness/bundles";
-import { OverlayRoot } from "./harness/overlayRoot";
+import { renderVrrpPassword } from "../../core/tiers/balancer/render/keepalived.ts";
+import type { ConfigFile } from "../../core/base/file.ts";
+import { readScripts } from "../machines/harness/bundles.ts";
+import { OverlayRoot } from "./harness/overlayRoot.ts";
 
 /** Creates an overlay of a root file system, with the rendered files and the scripts and secrets they refer to. */
 export function installFiles(files: readonly ConfigFile[], lower: string): OverlayRoot {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../clients/poll";
-import { createPlan } from "../../core/plan/plan";
-import { KEEP_ALIVE_SECONDS } from "../../core/tiers/app/runtime";
-import { findImage } from "../machines/harness/image";
-import { dualStack, specOf } from "../support/specs";
-import { gunicornBackends } from "./harness/gunicorn";
-import { HaproxySandbox, VIP } from "./harness/haproxySandbox";
+import { until } from "../../clients/poll.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { KEEP_ALIVE_SECONDS } from "../../core/tiers/app/runtime.ts";
+import { findImage } from "../machines/harness/image.ts";
+import { dualStack, specOf } from "../support/specs.ts";
+import { gunicornBackends } from "./harness/gunicorn.ts";
+import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
 
 /** Never reads the request body, and sends a response body even for HEAD. */
 const WSGI = `import os

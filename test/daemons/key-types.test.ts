@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { checkKeyType } from "../../core/plan/lint/checkKeyType";
-import { createPlan } from "../../core/plan/plan";
-import { renderLoadBalancerFiles } from "../../core/render/files";
-import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes";
-import { stackOnExistingHosts, specOf } from "../support/specs";
-import { installFiles } from "./installFiles";
-import { VIP } from "./harness/haproxySandbox";
-import { prepareReleaseRoots } from "./harness/roots";
+import { until } from "../../clients/poll.ts";
+import { checkKeyType } from "../../core/tiers/balancer/plan/lint/checkKeyType.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes.ts";
+import { stackOnExistingHosts, specOf } from "../support/specs.ts";
+import { installFiles } from "./installFiles.ts";
+import { VIP } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots } from "./harness/roots.ts";
 
 let root: string;
 before(async () => {

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { until } from "../../clients/poll";
-import { METRICS_PORT } from "../../core/plan/haproxy";
-import { createPlan, type Plan } from "../../core/plan/plan";
-import { stackOnExistingHosts, specOf } from "../support/specs";
-import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox";
-import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { until } from "../../clients/poll.ts";
+import { METRICS_PORT } from "../../core/tiers/balancer/plan/haproxy.ts";
+import { createPlan, type Plan } from "../../core/plan/plan.ts";
+import { stackOnExistingHosts, specOf } from "../support/specs.ts";
+import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 
 const CONNECTION_LIMIT = 20;
 /** The load balancer's own addresses. */

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
-import { until } from "../../clients/poll";
-import { METRICS_PORT } from "../../core/plan/haproxy";
-import { createPlan, type Plan } from "../../core/plan/plan";
-import { renderServerFiles } from "../../core/render/files";
-import { checkRenderedFiles } from "../../core/render/lint/lint";
-import { appHost, stackOnExistingHosts, type RawStack, specOf } from "../support/specs";
-import { HaproxySandbox, VIP } from "./harness/haproxySandbox";
-import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
+import { until } from "../../clients/poll.ts";
+import { METRICS_PORT } from "../../core/tiers/balancer/plan/haproxy.ts";
+import { createPlan, type Plan } from "../../core/plan/plan.ts";
+import { renderServerFiles } from "../../core/push/render/serverFiles.ts";
+import { checkRenderedFiles } from "../../core/push/render/lint/lint.ts";
+import { appHost, stackOnExistingHosts, type RawStack, specOf } from "../support/specs.ts";
+import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 
 const LIMITED = { maxConnectionsPerServer: 11 };
 const SLOTS = 3 * LIMITED.maxConnectionsPerServer;

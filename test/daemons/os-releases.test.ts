@@ -4,9 +4,9 @@ import {
   type HaproxyFeatures,
   type KeepalivedFeatures,
   DAEMON_FEATURES_BY_OS_RELEASE,
-} from "../../core/plan/osReleases";
-import { type ChrootResult, OverlayRoot } from "./harness/overlayRoot";
-import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
+} from "../../core/plan/osReleases.ts";
+import { type ChrootResult, OverlayRoot } from "./harness/overlayRoot.ts";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 
 /** One probe per feature. Most check that the daemon accepts a configuration without warnings. */
 type Probes<Row> = { [Name in Exclude<keyof Row, "version">]: (tree: OverlayRoot) => boolean };

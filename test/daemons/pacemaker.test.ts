@@ -3,10 +3,10 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { createPlan } from "../../core/plan/plan";
-import { renderPacemakerConfig } from "../../core/tiers/storage/render/pacemaker";
-import { temporaryFolder } from "../support/folder";
-import { dualStack, specOf } from "../support/specs";
+import { createPlan } from "../../core/plan/plan.ts";
+import { renderPacemakerConfig } from "../../core/tiers/storage/render/pacemaker.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import { dualStack, specOf } from "../support/specs.ts";
 
 const [FIRST, SECOND, QUORUM] = ["dev-storage-dc1", "dev-storage-dc2", "dev-storage-dc3"] as const;
 const CIB = renderPacemakerConfig(createPlan(specOf(dualStack({ storage: { size: 1 } }))).storage!);
@@ -86,7 +86,7 @@ describe("the Pacemaker configuration of the shared storage", () => {
   test("a push adds the volume check to a running cluster, and restarts nothing", () => {
     const live = join(folder.path, "live.xml");
     writeFileSync(live, startCluster(undefined, CIB.replace(/<primitive id="volume"[^]*?<\/primitive>/, "")).cib);
-    const script = join(__dirname, "../../core/tiers/storage/node/pacemaker.sh");
+    const script = join(import.meta.dirname, "../../core/tiers/storage/server/pacemaker.sh");
     execFileSync("sh", ["-c", `. ${script}; log() { :; }; PACEMAKER_CIB=-; pacemaker_load_config`], {
       input: CIB,
       env: { ...process.env, CIB_file: live },

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { validate } from "../../core/config/validate";
-import { findRoutingRule } from "../../core/plan/haproxy";
-import { createPlan, type Plan } from "../../core/plan/plan";
-import { renderCredentialFiles } from "../../core/render/backendOptions";
-import { fc, scaledRunCount } from "../support/randomCases";
-import { type RawStack, specOf, stackOnExistingHosts } from "../support/specs";
-import { echoBackends, HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox";
-import { prepareReleaseRoots, TESTABLE_RELEASES, type TestableRelease } from "./harness/roots";
+import { validate } from "../../core/config/validate.ts";
+import { findRoutingRule } from "../../core/tiers/balancer/plan/haproxy.ts";
+import { createPlan, type Plan } from "../../core/plan/plan.ts";
+import { renderCredentialFiles } from "../../core/tiers/balancer/render/backendOptions.ts";
+import { fc, scaledRunCount } from "../support/randomCases.ts";
+import { type RawStack, specOf, stackOnExistingHosts } from "../support/specs.ts";
+import { echoBackends, HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots, TESTABLE_RELEASES, type TestableRelease } from "./harness/roots.ts";
 
 const [OFFICE, TENANT, OUTSIDER] = ["192.0.2.10", "192.0.2.11", "192.0.2.99"];
 const VIPS = { www: VIP, other: "203.0.113.101" };

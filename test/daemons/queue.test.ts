@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { until } from "../../clients/poll";
-import { createPlan } from "../../core/plan/plan";
-import { dualStack, specOf } from "../support/specs";
-import { HaproxySandbox, VIP } from "./harness/haproxySandbox";
-import { prepareReleaseRoots } from "./harness/roots";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { until } from "../../clients/poll.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { dualStack, specOf } from "../support/specs.ts";
+import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots } from "./harness/roots.ts";
 
 for (const release of ["debian-12", "debian-13"] as const)
   test(`${release}: a server that returns from a drain gets requests while others are queued`, async (t) => {
@@ -14,7 +14,7 @@ for (const release of ["debian-12", "debian-13"] as const)
     t.after(() => sandbox.close());
     const ask = (command: string): string =>
       sandbox.run(
-        `sh ${ROOT}/core/scripts/push/ask.sh unix ${sandbox.tree.hostPath("/run/haproxy/admin.sock")} '${command}'`,
+        `sh ${ROOT}/core/push/server/ask.sh unix ${sandbox.tree.hostPath("/run/haproxy/admin.sock")} '${command}'`,
       );
     const [, ...drained] = sandbox.statistics("web", "svname");
     // The agent drains a server by its weight.

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../clients/poll";
-import { createPlan } from "../../core/plan/plan";
-import { renderHaproxy } from "../../core/render/haproxy";
-import { listRequiredLuaFiles } from "../../core/render/requestQueue";
-import { run } from "../machines/harness/shell";
-import { dualStack, specOf } from "../support/specs";
-import { installFiles } from "./installFiles";
-import type { Daemon } from "./harness/daemon";
-import type { OverlayRoot } from "./harness/overlayRoot";
-import { prepareReleaseRoots } from "./harness/roots";
+import { until } from "../../clients/poll.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { renderHaproxy } from "../../core/tiers/balancer/render/haproxy.ts";
+import { listRequiredLuaFiles } from "../../core/tiers/balancer/render/requestQueue.ts";
+import { run } from "../machines/harness/shell.ts";
+import { dualStack, specOf } from "../support/specs.ts";
+import { installFiles } from "./installFiles.ts";
+import type { Daemon } from "./harness/daemon.ts";
+import type { OverlayRoot } from "./harness/overlayRoot.ts";
+import { prepareReleaseRoots } from "./harness/roots.ts";
 
 const planned = createPlan(specOf({ ...dualStack(), stores: { redis: {} } }));
 const { haproxy, internal } = planned.loadBalancers[0]!;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { execOrThrow } from "../../clients/exec";
-import { createPlan } from "../../core/plan/plan";
-import { renderConnectionRelayFiles } from "../../core/render/relay";
-import { forgeTcpSyn, sendFramesCommand } from "../machines/harness/forged-packets";
-import { dualStack, specOf } from "../support/specs";
+import { execOrThrow } from "../../clients/exec.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { renderConnectionRelayFiles } from "../../core/tiers/balancer/render/relay.ts";
+import { forgeTcpSyn, sendFramesCommand } from "../machines/harness/forged-packets.ts";
+import { dualStack, specOf } from "../support/specs.ts";
 
 const relay = createPlan(specOf(dualStack())).loadBalancers[0]!.relay;
 const rules = renderConnectionRelayFiles(relay).find(({ path }) => path.endsWith("relay.nft"))!.text;

@@ -5,12 +5,12 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { until } from "../../clients/poll";
-import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/osReleases";
-import type { Daemon } from "./harness/daemon";
-import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
-import { OverlayRoot } from "./harness/overlayRoot";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { until } from "../../clients/poll.ts";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/osReleases.ts";
+import type { Daemon } from "./harness/daemon.ts";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
+import { OverlayRoot } from "./harness/overlayRoot.ts";
 
 const SCRIPTS_FOLDER = join(ROOT, "core", "scripts");
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { type Plan, createPlan } from "../../core/plan/plan";
-import { findRoutingRule } from "../../core/plan/haproxy";
-import { type RawStack, stackWithRouting, specOf } from "../support/specs";
-import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox";
-import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots";
+import { type Plan, createPlan } from "../../core/plan/plan.ts";
+import { findRoutingRule } from "../../core/tiers/balancer/plan/haproxy.ts";
+import { type RawStack, stackWithRouting, specOf } from "../support/specs.ts";
+import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
+import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 
 const ADDRESSES: Record<string, string> = { shop: "198.51.100.31", api: "198.51.100.32", www: "198.51.100.33" };
 

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { createPlan } from "../../core/plan/plan";
-import { specOf, stackOnExistingHosts } from "../support/specs";
-import { HaproxySandbox, VIP } from "./harness/haproxySandbox";
-import { prepareReleaseRoots, TESTABLE_RELEASES } from "./harness/roots";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { specOf, stackOnExistingHosts } from "../support/specs.ts";
+import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
+import { prepareReleaseRoots, TESTABLE_RELEASES } from "./harness/roots.ts";
 
 const [FIRST, SECOND, THIRD] = ["198.51.100.31", "198.51.100.32", "198.51.100.33"];
 
@@ -48,7 +48,7 @@ for (const release of TESTABLE_RELEASES)
     function commandServer(address: string, words: string): void {
       const name = sandbox.statistics("web", "svname")[[FIRST, SECOND, THIRD].indexOf(address)]!;
       const socket = sandbox.tree.hostPath("/run/haproxy/admin.sock");
-      sandbox.run(`sh ${join(ROOT, "core/scripts/push/ask.sh")} unix ${socket} 'set server web/${name} ${words}'`);
+      sandbox.run(`sh ${join(ROOT, "core/push/server/ask.sh")} unix ${socket} 'set server web/${name} ${words}'`);
     }
 
     test("a visitor without a session gets no cookie, and reaches every server", () => {

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { temporaryFolder } from "../support/folder";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { temporaryFolder } from "../support/folder.ts";
 
 /* Runs the check of a dedicated host's data disk on loop devices. */
 
-const SCRIPT = join(ROOT, "core/tiers/storage/node/check-disk.sh");
+const SCRIPT = join(ROOT, "core/tiers/storage/server/check-disk.sh");
 const OWN_UUID = "0c1e5a0e-6d0b-4c56-8f0a-3b1f1d2e4a77";
 const MKFS = "mkfs.ext4 -q -J size=4";
 /** The magic number of a crashed node, at its place in DRBD 8.4's superblock in the last 4 KiB. */

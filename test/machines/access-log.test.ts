@@ -3,17 +3,17 @@ import { spawn } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { exec, execOrThrow } from "../../clients/exec";
-import { until } from "../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../clients/project";
-import type { SshAccess } from "../../clients/pulumi/sshAccess";
-import { ACCESS_LOG_FOLDER, ACCESS_LOG_SERVICE } from "../../core/plan/accessLog";
-import { DerivedSecrets } from "../../core/secrets/derive";
-import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
-import type { AccessLogOptions } from "../../operations/logs/printAccessLogs";
-import { temporaryFolder } from "../support/folder";
-import type { RawStack } from "../support/specs";
-import { SlowAppServer } from "./harness/app";
+import { exec, execOrThrow } from "../../clients/exec.ts";
+import { until } from "../../clients/poll.ts";
+import { TYPESCRIPT_LOADER } from "../../clients/project.ts";
+import type { SshAccess } from "../../clients/pulumi/sshAccess.ts";
+import { ACCESS_LOG_FOLDER, ACCESS_LOG_SERVICE } from "../../core/tiers/balancer/plan/accessLog.ts";
+import { DerivedSecrets } from "../../core/secrets/derive.ts";
+import { toOpenSshPrivateKey } from "../../core/secrets/openssh.ts";
+import type { AccessLogOptions } from "../../commands/logs/printAccessLogs.ts";
+import { temporaryFolder } from "../support/folder.ts";
+import type { RawStack } from "../support/specs.ts";
+import { SlowAppServer } from "./harness/app.ts";
 import {
   assertDone,
   balancerSecretsBundle,
@@ -21,12 +21,12 @@ import {
   generateCertificate,
   listHeldVips,
   untilMaster,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
-import { renderCluster } from "./serving/harness/renderCluster";
-import { renderWithRelease } from "./serving/harness/renderWithRelease";
-import { buildServingStack, SITE_URL } from "./serving/harness/servingCluster";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
+import { renderCluster } from "./serving/harness/renderCluster.ts";
+import { renderWithRelease } from "./serving/harness/renderWithRelease.ts";
+import { buildServingStack, SITE_URL } from "./serving/harness/servingCluster.ts";
 
 const RELEASE_WITHOUT_ACCESS_LOG = "a8e81376";
 const VIPS = [new URL(SITE_URL).host];
@@ -94,7 +94,7 @@ async function findActiveBalancer(): Promise<Machine> {
 }
 
 function buildLogsCommand(options: AccessLogOptions): [string, string[]] {
-  const script = ["--require", TYPESCRIPT_LOADER, join(__dirname, "harness/appClient.ts")];
+  const script = ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "harness/appClient.ts")];
   return client.wrapCommand(process.execPath, ...script, folder.path, JSON.stringify({ ...options, requests: true }));
 }
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { listLogChains } from "../../operations/backup/pointInTime";
-import { runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
-import { assertDroppedTableIsRestored } from "./backups/assertDroppedTableIsRestored";
-import { registerBasicBackupTests } from "./backups/basicSuite";
-import { BackupSite } from "./backups/backupSite";
-import { assertDone } from "./harness/databases";
-import { Site } from "./harness/site";
+import { listLogChains } from "../../commands/backup/pointInTime.ts";
+import { runBackupCommand, requireNodeWithRole } from "../../commands/backup/nodes.ts";
+import { assertDroppedTableIsRestored } from "./backups/assertDroppedTableIsRestored.ts";
+import { registerBasicBackupTests } from "./backups/basicSuite.ts";
+import { BackupSite } from "./backups/backupSite.ts";
+import { assertDone } from "./harness/databases.ts";
+import { Site } from "./harness/site.ts";
 
 let site: Site;
 let backupSite: BackupSite;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { replaceOrThrow } from "./harness/bundles";
+import { until } from "../../clients/poll.ts";
+import { replaceOrThrow } from "./harness/bundles.ts";
 import {
   assertDone,
   assertRefused,
@@ -9,10 +9,10 @@ import {
   BALANCER_BUNDLES,
   balancerSecretsBundle,
   untilMaster,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { repackAndPurgeScript } from "./harness/repository";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { repackAndPurgeScript } from "./harness/repository.ts";
+import { Site } from "./harness/site.ts";
 
 /* Tests a server like Debian's cloud image: netplan and systemd-networkd use DHCP, and ifupdown is not installed. */
 

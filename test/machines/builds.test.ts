@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { AppUnderTest } from "./harness/appUnderTest";
-import { assertDone } from "./harness/databases";
-import { Site } from "./harness/site";
+import { AppUnderTest } from "./harness/appUnderTest.ts";
+import { assertDone } from "./harness/databases.ts";
+import { Site } from "./harness/site.ts";
 
 /** Returns the contents of the requested file. A POST creates the file first. */
 const FILES = {

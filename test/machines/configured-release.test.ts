@@ -4,13 +4,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { bundleFiles } from "../../core/render/bundle";
-import { readReleases } from "../../clients/readReleases";
-import type { Release } from "../../core/tiers/app/release";
-import { parseServerReleases, resolveRelease } from "../../core/tiers/app/runningRelease";
-import { appFiles, bootApp, APP_GROUP, allowSampleApp, pushApp } from "./harness/apps";
-import { assertDone } from "./harness/databases";
+import { until } from "../../clients/poll.ts";
+import { bundleFiles } from "../../core/push/render/bundle.ts";
+import { readReleases } from "../../clients/readReleases.ts";
+import type { Release } from "../../core/tiers/app/release.ts";
+import { parseServerReleases, resolveRelease } from "../../core/tiers/app/runningRelease.ts";
+import { appFiles, bootApp, APP_GROUP, allowSampleApp, pushApp } from "./harness/apps.ts";
+import { assertDone } from "./harness/databases.ts";
 import {
   requestApp,
   uploadRelease,
@@ -18,10 +18,10 @@ import {
   pushRelease,
   readCurrentRelease,
   wsgiAppReturning,
-} from "./harness/releases";
-import type { Machine } from "./harness/machine";
-import { runSyncOrThrow, type ShellResult } from "./harness/shell";
-import { Site } from "./harness/site";
+} from "./harness/releases.ts";
+import type { Machine } from "./harness/machine.ts";
+import { runSyncOrThrow, type ShellResult } from "./harness/shell.ts";
+import { Site } from "./harness/site.ts";
 
 const [FIRST, SECOND] = APP_GROUP;
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "./harness/application";
-import { replaceOrThrow, renderFixture, readSampleApp } from "./harness/bundles";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "./harness/application.ts";
+import { replaceOrThrow, renderFixture, readSampleApp } from "./harness/bundles.ts";
 import {
   internalAddress,
   bootDatabase,
@@ -13,10 +13,10 @@ import {
   DATABASE_OCTETS,
   allowBootstrap,
   waitUntilSynced,
-} from "./harness/databases";
-import type { Machine } from "./harness/machine";
-import { until } from "../../clients/poll";
-import { Site } from "./harness/site";
+} from "./harness/databases.ts";
+import type { Machine } from "./harness/machine.ts";
+import { until } from "../../clients/poll.ts";
+import { Site } from "./harness/site.ts";
 
 interface Visit {
   server: string;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { SlowAppServer } from "./harness/app";
-import { replaceOrThrow } from "./harness/bundles";
+import { until } from "../../clients/poll.ts";
+import { SlowAppServer } from "./harness/app.ts";
+import { replaceOrThrow } from "./harness/bundles.ts";
 import {
   ExternalClient,
   assertDone,
@@ -13,13 +13,13 @@ import {
   untilElected,
   untilMaster as untilMasterOf,
   listHeldVips,
-} from "./harness/load-balancers";
-import { countReconnectsDuring } from "./harness/keepAliveClients";
-import type { Machine } from "./harness/machine";
-import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered";
-import type { ShellResult } from "./harness/shell";
-import { Site } from "./harness/site";
-import { Upload } from "./harness/upload";
+} from "./harness/load-balancers.ts";
+import { countReconnectsDuring } from "./harness/keepAliveClients.ts";
+import type { Machine } from "./harness/machine.ts";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered.ts";
+import type { ShellResult } from "./harness/shell.ts";
+import { Site } from "./harness/site.ts";
+import { Upload } from "./harness/upload.ts";
 
 const URLS = ["http://203.0.113.48", "http://[2001:db8:40:67bb::1]"];
 const MEGABYTES = 8;

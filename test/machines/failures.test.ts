@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { RequestLoop, assertPushFails } from "./harness/requestLoop";
-import { replaceOrThrow } from "./harness/bundles";
+import { until } from "../../clients/poll.ts";
+import { RequestLoop, assertPushFails } from "./harness/requestLoop.ts";
+import { replaceOrThrow } from "./harness/bundles.ts";
 import {
   ExternalClient,
   assertDone,
@@ -15,9 +15,9 @@ import {
   untilMaster,
   VIPS,
   listHeldVips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 /* Tests failing pushes while a client sends requests continuously. None of its requests may fail. */
 let site: Site;

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+import { until } from "../../clients/poll.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 /* Tests the first boot of an internal server. Containers have no udev, so test/cloud/provider/ covers the later boots. */
 
-const SCRIPT = readFileSync(join(__dirname, "../../core/scripts/first-boot/first-boot-network.sh"), "utf8");
+const SCRIPT = readFileSync(join(import.meta.dirname, "../../core/push/on-demand/first-boot-network.sh"), "utf8");
 
 let site: Site;
 let server: Machine;

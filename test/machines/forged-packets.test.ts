@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { getDeployedVrrpSettings } from "../../core/diff/adverts";
-import { until } from "../../clients/poll";
-import { Traffic } from "../../operations/traffic/traffic";
-import { SlowAppServer } from "./harness/app";
-import { forgeVrrpAdvert, forgeRouterAdvertisement, sendFrames, forgeTcpSyn } from "./harness/forged-packets";
+import { getDeployedVrrpSettings } from "../../core/tiers/balancer/diff/adverts.ts";
+import { until } from "../../clients/poll.ts";
+import { Traffic } from "../../commands/drill/traffic/traffic.ts";
+import { SlowAppServer } from "./harness/app.ts";
+import { forgeVrrpAdvert, forgeRouterAdvertisement, sendFrames, forgeTcpSyn } from "./harness/forged-packets.ts";
 import {
   ExternalClient,
   assertDone,
@@ -19,12 +19,12 @@ import {
   untilElected,
   untilMaster,
   listHeldVips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { RENDERED_APP_ADDRESS, RENDERED_VIPS as VIPS, renderBalancerBundles } from "./harness/rendered";
-import { runSyncOrThrow, run } from "./harness/shell";
-import { Site } from "./harness/site";
-import { ServerConfig } from "../../core/state/ServerFiles";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS as VIPS, renderBalancerBundles } from "./harness/rendered.ts";
+import { runSyncOrThrow, run } from "./harness/shell.ts";
+import { Site } from "./harness/site.ts";
+import { ServerConfig } from "../../core/state/ServerFiles.ts";
 
 const GATEWAY = "2001:db8:40::94";
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { untilCheckFails } from "./harness/balancerTrio";
-import { assertDone, generateCertificate, balancerSecretsBundle, untilMaster } from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { EXTERNAL, renderBalancerBundles, RENDERED_VIPS } from "./harness/rendered";
-import { runSyncOrThrow } from "./harness/shell";
-import { Site } from "./harness/site";
+import { until } from "../../clients/poll.ts";
+import { untilCheckFails } from "./harness/balancerTrio.ts";
+import { assertDone, generateCertificate, balancerSecretsBundle, untilMaster } from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { EXTERNAL, renderBalancerBundles, RENDERED_VIPS } from "./harness/rendered.ts";
+import { runSyncOrThrow } from "./harness/shell.ts";
+import { Site } from "./harness/site.ts";
 
 /* Simulates a provider whose IPv6 gateway has only a link-local address. */
 

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { execOrThrow } from "../../clients/exec";
-import { until } from "../../clients/poll";
-import type { RequestAttempt } from "../../operations/traffic/gap";
-import { Traffic } from "../../operations/traffic/traffic";
-import { SlowAppServer } from "./harness/app";
-import { withSlowBackend, waitForConnection, startKeepAliveClient, startEchoStream } from "./harness/handovers";
+import { execOrThrow } from "../../clients/exec.ts";
+import { until } from "../../clients/poll.ts";
+import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
+import { Traffic } from "../../commands/drill/traffic/traffic.ts";
+import { SlowAppServer } from "./harness/app.ts";
+import { withSlowBackend, waitForConnection, startKeepAliveClient, startEchoStream } from "./harness/handovers.ts";
 import {
   ExternalClient,
   VIPS,
@@ -17,9 +17,9 @@ import {
   untilDrained,
   untilMaster,
   listHeldVips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 let site: Site;
 let lb1: Machine, lb2: Machine;

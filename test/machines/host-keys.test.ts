@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { HostKeyReplacement } from "../../components/machines/replaceFirstHostKey";
-import { exec } from "../../clients/exec";
-import { ROOT } from "../../clients/lab/paths";
-import { DerivedSecrets } from "../../core/secrets/derive";
-import { sshFingerprint } from "../../core/secrets/openssh";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+import type { HostKeyReplacement } from "../../components/machines/replaceFirstHostKey.ts";
+import { exec } from "../../clients/exec.ts";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { DerivedSecrets } from "../../core/secrets/derive.ts";
+import { sshFingerprint } from "../../core/secrets/openssh.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "host-key.sh"), "utf8");
 const SECRETS = new DerivedSecrets("of-the-tests-9xQ7-32-long-Lm4P-fGh2");
@@ -131,7 +131,7 @@ describe("SSH host key rotation", () => {
         script: SCRIPT,
         ...changes,
       };
-      const call = `require("./components/machines/replaceFirstHostKey").replaceFirstHostKey(${JSON.stringify(newcomer)}, { seconds: ${seconds} })`;
+      const call = `require("./components/machines/replaceFirstHostKey.ts").replaceFirstHostKey(${JSON.stringify(newcomer)}, { seconds: ${seconds} })`;
       const { stdout, stderr } = await exec(
         "ip",
         ["netns", "exec", machine.namespace, process.execPath, "--require", "tsx/cjs"],

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { SlowAppServer } from "./harness/app";
-import { replaceOrThrow } from "./harness/bundles";
+import { until } from "../../clients/poll.ts";
+import { SlowAppServer } from "./harness/app.ts";
+import { replaceOrThrow } from "./harness/bundles.ts";
 import {
   ExternalClient,
   assertDone,
@@ -11,10 +11,10 @@ import {
   untilDrained,
   untilMaster,
   listHeldVips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { IPV4_ONLY, RENDERED_APP_ADDRESS, renderBalancerBundles, renderTransitionBundles } from "./harness/rendered";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { IPV4_ONLY, RENDERED_APP_ADDRESS, renderBalancerBundles, renderTransitionBundles } from "./harness/rendered.ts";
+import { Site } from "./harness/site.ts";
 
 const URL = "http://203.0.113.48";
 const VIPS = ["203.0.113.48", "198.51.100.200"];

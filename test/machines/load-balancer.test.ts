@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { replaceOrThrow, readScripts } from "./harness/bundles";
+import { replaceOrThrow, readScripts } from "./harness/bundles.ts";
 import {
   ExternalClient,
   VIPS,
@@ -12,12 +12,12 @@ import {
   balancerSecretsBundle,
   untilMaster,
   listHeldVips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { until } from "../../clients/poll";
-import { type Scripts, renderScriptInstaller, computeScriptsVersion } from "../../core/render/scripts";
-import type { ShellResult } from "./harness/shell";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { until } from "../../clients/poll.ts";
+import { type Scripts, renderScriptInstaller, computeScriptsVersion } from "../../core/push/render/scripts.ts";
+import type { ShellResult } from "./harness/shell.ts";
+import { Site } from "./harness/site.ts";
 
 let site: Site;
 let lb1: Machine, lb2: Machine;

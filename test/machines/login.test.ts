@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths";
-import { DerivedSecrets } from "../../core/secrets/derive";
-import type { KeyPair } from "../../core/secrets/openssh";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { DerivedSecrets } from "../../core/secrets/derive.ts";
+import type { KeyPair } from "../../core/secrets/openssh.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "login.sh"), "utf8");
 const REVOKE_SCRIPT_PATH = join(ROOT, "core", "scripts", "login", "forget.sh");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { bundleFiles } from "../../core/render/bundle";
-import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "../../core/render/logins";
-import { renderAutoUpgradeExclusions } from "../../core/render/updates";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+import { bundleFiles } from "../../core/push/render/bundle.ts";
+import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "../../core/push/render/logins.ts";
+import { renderAutoUpgradeExclusions } from "../../core/push/render/updates.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 const ADDRESS = "198.51.100.221";
 const USER = "ops";

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { parseServerUpdateStatus } from "../../operations/patch/facts";
+import { until } from "../../clients/poll.ts";
+import { parseServerUpdateStatus } from "../../commands/patch/facts.ts";
 import {
   assertDone,
   generateCertificate,
   BALANCER_BUNDLES,
   snapshotBalancer,
   balancerSecretsBundle,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { repackAndPurgeScript } from "./harness/repository";
-import type { ShellResult } from "./harness/shell";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { repackAndPurgeScript } from "./harness/repository.ts";
+import type { ShellResult } from "./harness/shell.ts";
+import { Site } from "./harness/site.ts";
 
 let site: Site;
 let machine: Machine;

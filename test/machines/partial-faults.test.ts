@@ -1,11 +1,11 @@
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../clients/poll";
-import { renderGatewayLossScripts, renderIpv6RouteLossScripts } from "../../operations/faults/filters";
-import { type FaultScripts, renderSystemctlKill } from "../../operations/faults/unit";
-import { BalancerTrio, untilCheckFails, withFault } from "./harness/balancerTrio";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+import { until } from "../../clients/poll.ts";
+import { renderGatewayLossScripts, renderIpv6RouteLossScripts } from "../../commands/drill/faults/filters.ts";
+import { type FaultScripts, renderSystemctlKill } from "../../commands/drill/faults/unit.ts";
+import { BalancerTrio, untilCheckFails, withFault } from "./harness/balancerTrio.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 /* The faults that the checker detects within a second. The slower ones are in load-balancers/. */
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { php } from "../../core/tiers/app/php/php";
-import { FPM_SOCKET_PATH } from "../../core/tiers/app/php/scriptGuard";
-import { allowSampleApp, type App, APP_GROUP, bootApp, pushApp } from "./harness/apps";
-import { assertDone } from "./harness/databases";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
-import { writeFiles } from "./serving/harness/servingCluster";
+import { php } from "../../core/tiers/app/php/php.ts";
+import { FPM_SOCKET_PATH } from "../../core/tiers/app/php/scriptGuard.ts";
+import { allowSampleApp, type App, APP_GROUP, bootApp, pushApp } from "./harness/apps.ts";
+import { assertDone } from "./harness/databases.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
+import { writeFiles } from "./serving/harness/servingCluster.ts";
 
 const NODE: App = { ...APP_GROUP[0], runtime: "php", capacity: php.capacity, writable: ["storage", "uploads"] };
 const RELEASE = "/srv/app/releases/shop";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { SlowAppServer } from "./harness/app";
-import { replaceOrThrow } from "./harness/bundles";
-import { countDroppedPackets } from "./harness/cloud-ports";
-import { waitForConnection, startKeepAliveClient, type EchoStream, startEchoStream } from "./harness/handovers";
+import { SlowAppServer } from "./harness/app.ts";
+import { replaceOrThrow } from "./harness/bundles.ts";
+import { countDroppedPackets } from "./harness/cloud-ports.ts";
+import { waitForConnection, startKeepAliveClient, type EchoStream, startEchoStream } from "./harness/handovers.ts";
 import {
   ExternalClient,
   assertDone,
@@ -14,10 +14,10 @@ import {
   untilElected,
   untilMaster,
   listHeldVips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered.ts";
+import { Site } from "./harness/site.ts";
 
 const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
 const INTERNAL_VIP = "198.51.100.200";

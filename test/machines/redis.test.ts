@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { countLostWrites } from "../support/monitors/writes";
-import { assertDone } from "./harness/databases";
-import { RedisCluster } from "./harness/redis";
-import { Site } from "./harness/site";
-import { ALL_SERVERS, TEST_SECRETS } from "./harness/stores";
+import { countLostWrites } from "../support/monitors/writes.ts";
+import { assertDone } from "./harness/databases.ts";
+import { RedisCluster } from "./harness/redis.ts";
+import { Site } from "./harness/site.ts";
+import { ALL_SERVERS, TEST_SECRETS } from "./harness/stores.ts";
 
 let site: Site;
 let redis: RedisCluster;

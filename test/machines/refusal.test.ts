@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { replaceOrThrow } from "./harness/bundles";
+import { replaceOrThrow } from "./harness/bundles.ts";
 import {
   assertDone,
   assertRefused,
@@ -8,9 +8,9 @@ import {
   BALANCER_BUNDLES,
   snapshotBalancer,
   balancerSecretsBundle,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 let site: Site;
 let lb2: Machine;

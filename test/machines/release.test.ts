@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { join } from "node:path";
-import { ROOT } from "../../clients/lab/paths";
-import { until } from "../../clients/poll";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { until } from "../../clients/poll.ts";
 import {
   type App,
   bootApp,
@@ -12,11 +12,11 @@ import {
   allowSampleApp,
   pushApp,
   NON_PEER_ADDRESS,
-} from "./harness/apps";
-import { assertDone, assertRefused } from "./harness/databases";
-import type { Machine } from "./harness/machine";
-import { type ShellResult, runSyncOrThrow, run } from "./harness/shell";
-import { Site } from "./harness/site";
+} from "./harness/apps.ts";
+import { assertDone, assertRefused } from "./harness/databases.ts";
+import type { Machine } from "./harness/machine.ts";
+import { type ShellResult, runSyncOrThrow, run } from "./harness/shell.ts";
+import { Site } from "./harness/site.ts";
 
 const [FIRST, SECOND, THIRD] = APP_GROUP;
 const PORT = 9201;
@@ -96,7 +96,7 @@ const requestAsNonPeer = ({ internal }: App): Promise<ShellResult> =>
     "exec",
     nonPeerNamespace,
     "sh",
-    join(ROOT, "core/scripts/push/ask.sh"),
+    join(ROOT, "core/push/server/ask.sh"),
     "http",
     internal,
     `${PORT}`,

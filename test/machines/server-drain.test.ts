@@ -2,21 +2,21 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { until } from "../../clients/poll";
-import type { DrainRecord } from "../../clients/rotationState";
+import { until } from "../../clients/poll.ts";
+import type { DrainRecord } from "../../clients/rotationState.ts";
 import {
   drainServers,
   type ServerDrainActions,
   queryBackendStatesByBalancer,
   returnToRotation,
-} from "../../operations/drain/drain";
+} from "../../commands/server/drain.ts";
 import {
   listReachableBalancers,
   countOpenConnections,
   formatBackendStatusTable,
-} from "../../operations/drain/messages";
-import { SlowAppServer } from "./harness/app";
-import { replaceOrThrow } from "./harness/bundles";
+} from "../../commands/server/messages.ts";
+import { SlowAppServer } from "./harness/app.ts";
+import { replaceOrThrow } from "./harness/bundles.ts";
 import {
   ExternalClient,
   assertDone,
@@ -25,10 +25,10 @@ import {
   generateCertificate,
   balancerSecretsBundle,
   listHeldVips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered";
-import { Site } from "./harness/site";
+} from "./harness/load-balancers.ts";
+import type { Machine } from "./harness/machine.ts";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./harness/rendered.ts";
+import { Site } from "./harness/site.ts";
 
 const URL = "http://203.0.113.48";
 const [FIRST_APP, SECOND_APP, THIRD_APP] = ["dev-app-dc1-1", "dev-app-dc2-1", "dev-app-dc3-1"] as const;

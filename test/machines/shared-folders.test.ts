@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { renderSharedFolderFiles, SHARED_MOUNT_POINT } from "../../core/tiers/app/render/sharedFolders";
-import { bundleFiles } from "../../core/render/bundle";
-import { RUNTIMES } from "../../core/tiers/app/runtimes";
-import { allowSampleApp, type App, APP_GROUP, appFiles, bootApp, pushApp } from "./harness/apps";
-import { assertDone } from "./harness/databases";
-import { installFakeNfs } from "./harness/installFakeNfs";
-import type { Machine } from "./harness/machine";
-import { requestApp } from "./harness/releases";
-import { Site } from "./harness/site";
+import { until } from "../../clients/poll.ts";
+import { renderSharedFolderFiles, SHARED_MOUNT_POINT } from "../../core/tiers/app/render/sharedFolders.ts";
+import { bundleFiles } from "../../core/push/render/bundle.ts";
+import { RUNTIMES } from "../../core/tiers/app/runtimes.ts";
+import { allowSampleApp, type App, APP_GROUP, appFiles, bootApp, pushApp } from "./harness/apps.ts";
+import { assertDone } from "./harness/databases.ts";
+import { installFakeNfs } from "./harness/installFakeNfs.ts";
+import type { Machine } from "./harness/machine.ts";
+import { requestApp } from "./harness/releases.ts";
+import { Site } from "./harness/site.ts";
 
 const [FIRST, SECOND, THIRD] = APP_GROUP;
 const shared = ["data/uploads"];

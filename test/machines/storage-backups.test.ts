@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll";
-import { file } from "../../core/base/file";
-import { createPlan } from "../../core/plan/plan";
-import { renderStorageSecretFiles, renderStorageServerFiles } from "../../core/tiers/storage/render/files";
-import { listBackups, selectLatestBackups } from "../../operations/backup/list";
-import { queryBackupNodes } from "../../operations/backup/nodes";
-import { restoreFromBackup } from "../../operations/backup/restore";
-import { dualStack, specOf } from "../support/specs";
-import { parseBackupId } from "./backups/backupSite";
-import { bootBackupProxy, installFiles } from "./backups/bootBackupProxy";
-import { readScripts } from "./harness/bundles";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+import { until } from "../../clients/poll.ts";
+import { file } from "../../core/base/file.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { renderStorageSecretFiles, renderStorageServerFiles } from "../../core/tiers/storage/render/storageFiles.ts";
+import { listBackups, selectLatestBackups } from "../../commands/backup/list.ts";
+import { queryBackupNodes } from "../../commands/backup/nodes.ts";
+import { restoreFromBackup } from "../../commands/restore/restore.ts";
+import { dualStack, specOf } from "../support/specs.ts";
+import { parseBackupId } from "./backups/backupSite.ts";
+import { bootBackupProxy, installFiles } from "./backups/bootBackupProxy.ts";
+import { readScripts } from "./harness/bundles.ts";
+import type { Machine } from "./harness/machine.ts";
+import { Site } from "./harness/site.ts";
 
 /* Backs up and restores the shared storage through a backup proxy. A tmpfs stands in for the DRBD device. */
 

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { readScript } from "../../core/scripts/readNodeFiles";
-import { ROOT } from "../../clients/lab/paths";
-import { findDroppedConfigRules } from "../../program/hosts/takeover/checkTakeover";
-import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/hostConfig";
-import { renderBalancerAdoptionSettings } from "../../core/render/existing";
-import { renderHaproxy } from "../../core/render/haproxy";
-import { renderKeepalived } from "../../core/render/keepalived";
-import { ExistingHosts, planExistingHosts } from "./harness/hosts";
-import type { Machine } from "./harness/machine";
-import { HOST_RELEASE } from "./harness/image";
-import { Site } from "./harness/site";
+import { readScript } from "../../core/push/readNodeFiles.ts";
+import { ROOT } from "../../clients/lab/paths.ts";
+import { findDroppedConfigRules } from "../../program/hosts/takeover/checkTakeover.ts";
+import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/hostConfig.ts";
+import { renderBalancerAdoptionSettings } from "../../core/hosts/render/existing.ts";
+import { renderHaproxy } from "../../core/tiers/balancer/render/haproxy.ts";
+import { renderKeepalived } from "../../core/tiers/balancer/render/keepalived.ts";
+import { ExistingHosts, planExistingHosts } from "./harness/hosts.ts";
+import type { Machine } from "./harness/machine.ts";
+import { HOST_RELEASE } from "./harness/image.ts";
+import { Site } from "./harness/site.ts";
 
 const PLAN = planExistingHosts(false);
 const NODE = PLAN.loadBalancers.find(({ hostname }) => hostname === "lb1")!;

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { findImage } from "../machines/harness/image";
+import { findImage } from "../machines/harness/image.ts";
 
 export interface ReceivedAlert {
   status: "firing" | "resolved";

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeClusterChange } from "../../core/diff/change";
-import { deployedLayout } from "../../core/diff/deployedLayout";
-import { checkDiff } from "../../core/diff/checkDiff";
-import { withSecretVersions } from "../../core/diff/rootSecret";
-import { validate } from "../../core/config/validate";
-import { formatProblems, type Problem } from "../../core/config/problems";
-import { createPlan } from "../../core/plan/plan";
-import { dualStack, type RawStack, specOf } from "./specs";
-import { stateOf } from "./state";
-import { parseDeployedState } from "../../core/state/parseState";
-import type { PendingOperation, StateResource } from "../../core/state/resources";
+import { computeClusterChange } from "../../core/diff/change.ts";
+import { deployedLayout } from "../../core/diff/deployedLayout.ts";
+import { checkDiff } from "../../core/diff/checkDiff.ts";
+import { withSecretVersions } from "../../core/diff/rootSecret.ts";
+import { validate } from "../../core/config/validate.ts";
+import { formatProblems, type Problem } from "../../core/config/problems.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { dualStack, type RawStack, specOf } from "./specs.ts";
+import { stateOf } from "./state.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
+import type { PendingOperation, StateResource } from "../../core/state/resources.ts";
 
 export const SECRETS = { root: "fGh2-of-the-tests-9xQ7-32-long-Lm4P", certificateKeys: {} };
 /** Every secret that a cluster may need, on OpenStack or on existing hosts. */

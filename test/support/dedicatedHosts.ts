@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import { renderConfigTextByServer } from "../../core/diff/files";
-import { createPlan, type DedicatedHostsPlan, listServers } from "../../core/plan/plan";
-import { ROLE_BY_COMPONENT_TYPE } from "../../core/plan/servers";
-import { DEDICATED_CLUSTER_TYPE, DEDICATED_HOST_TYPE, type StateResource } from "../../core/state/resources";
-import { SAMPLES } from "./samples";
-import { dualStack, type RawStack, specOf } from "./specs";
+import { renderConfigTextByServer } from "../../core/diff/files.ts";
+import { createPlan, type DedicatedHostsPlan, listServers } from "../../core/plan/plan.ts";
+import { ROLE_BY_COMPONENT_TYPE } from "../../core/plan/servers.ts";
+import { DEDICATED_CLUSTER_TYPE, DEDICATED_HOST_TYPE, type StateResource } from "../../core/state/resources.ts";
+import { SAMPLES } from "./samples.ts";
+import { dualStack, type RawStack, specOf } from "./specs.ts";
 
 export function fakeFingerprint(seed: string): string {
   return `SHA256:${createHash("sha256").update(seed).digest("base64").slice(0, -1)}`;

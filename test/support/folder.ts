@@ -1,4 +1,4 @@
-import "../../harness/isolateEnvironment";
+import "../../dev/harness/isolateEnvironment.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../clients/lab/paths";
-import type { FailureSeries } from "../../operations/traffic/summary";
-import type { MonitorSummary } from "./monitors/lines";
+import { ROOT } from "../../clients/lab/paths.ts";
+import type { FailureSeries } from "../../commands/drill/traffic/summary.ts";
+import type { MonitorSummary } from "./monitors/lines.ts";
 
 /** The measured effect of one change on clients. Times are in milliseconds, except for `seconds`. */
 export interface ImpactResult {

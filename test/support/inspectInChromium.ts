@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, execOrThrow } from "../../clients/exec";
-import { escapeMarkup } from "../../operations/html/markup";
-import { temporaryFolder } from "./folder";
+import { exec, execOrThrow } from "../../clients/exec.ts";
+import { escapeMarkup } from "../../commands/shared/html/markup.ts";
+import { temporaryFolder } from "./folder.ts";
 
 export interface RenderedPage {
   text: string;

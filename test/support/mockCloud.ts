@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange, matchServers } from "../../core/diff/change";
-import type { Problem } from "../../core/config/problems";
-import { createPlan } from "../../core/plan/plan";
-import type { CloudSession } from "../../clients/openstack/session";
-import { dualStack, specOf } from "./specs";
-import { stateOf } from "./state";
-import { parseDeployedState } from "../../core/state/parseState";
-import { type StateResource, vipPortName } from "../../core/state/resources";
+import { computeClusterChange, matchServers } from "../../core/diff/change.ts";
+import type { Problem } from "../../core/config/problems.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { dualStack, specOf } from "./specs.ts";
+import { stateOf } from "./state.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
+import { type StateResource, vipPortName } from "../../core/state/resources.ts";
 
 /*
  * A mock OpenStack cloud for the checks that run before any resource is created.
@@ -136,7 +136,7 @@ export async function findCloudProblems(
   open = (): Promise<CloudSession> => Promise.resolve(session),
   mayRepair: string[] = [],
 ): Promise<Problem[]> {
-  const { queryImagesAndZones, checkCloudResources } = await import("../../program/checks/cloudResources");
+  const { queryImagesAndZones, checkCloudResources } = await import("../../program/checks/cloudResources.ts");
   const spec = specOf(dualStack(changes));
   const planned = createPlan(spec);
   const now = parseDeployedState(state);

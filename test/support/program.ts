@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { answerInvoke, session } from "./mockCloud";
-import { temporaryFolder } from "./folder";
-import type { RawStack } from "./specs";
-import type { PendingOperation, StateResource } from "../../core/state/resources";
+import { answerInvoke, session } from "./mockCloud.ts";
+import { temporaryFolder } from "./folder.ts";
+import type { RawStack } from "./specs.ts";
+import type { PendingOperation, StateResource } from "../../core/state/resources.ts";
 
 export interface Scenario {
   config: RawStack;

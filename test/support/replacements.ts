@@ -4,14 +4,14 @@ import {
   type CloudFacts,
   managedServers,
   NO_CLOUD_FACTS,
-} from "../../core/diff/change";
-import { checkDiff } from "../../core/diff/checkDiff";
-import { createPlan } from "../../core/plan/plan";
-import { SECRETS } from "./changes";
-import { dualStack, type RawStack, specOf } from "./specs";
-import { stateOf } from "./state";
-import { parseDeployedState } from "../../core/state/parseState";
-import type { StateResource } from "../../core/state/resources";
+} from "../../core/diff/change.ts";
+import { checkDiff } from "../../core/diff/checkDiff.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { SECRETS } from "./changes.ts";
+import { dualStack, type RawStack, specOf } from "./specs.ts";
+import { stateOf } from "./state.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
+import type { StateResource } from "../../core/state/resources.ts";
 
 /** The IDs of all servers in the default dual-stack cluster. */
 export const ALL_SERVER_IDS = managedServers(createPlan(specOf(dualStack()))).map(({ id }) => id);

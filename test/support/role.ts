@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Role } from "../../core/plan/servers";
-import { readScripts } from "../machines/harness/bundles";
+import type { Role } from "../../core/plan/servers.ts";
+import { readScripts } from "../machines/harness/bundles.ts";
 
 /** Writes a role's scripts into a folder, as on a server. Returns shell code that sources all of their functions. */
 export function prepareRoleScripts(role: Role, folder: string): string {

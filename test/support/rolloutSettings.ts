@@ -1,7 +1,7 @@
-import { renderConfigTextByServer } from "../../core/diff/files";
-import { createPlan, type Plan } from "../../core/plan/plan";
-import { SAMPLES } from "./samples";
-import { dualStack, specOf } from "./specs";
+import { renderConfigTextByServer } from "../../core/diff/files.ts";
+import { createPlan, type Plan } from "../../core/plan/plan.ts";
+import { SAMPLES } from "./samples.ts";
+import { dualStack, specOf } from "./specs.ts";
 
 /** The settings that need a coordinated change on several servers, and the version of the scripts. */
 export interface RolloutSettings {

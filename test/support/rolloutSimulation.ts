@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
-import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../core/diff/change";
-import type { Deployed } from "../../core/state/deployed";
-import { isBackendTransitionDue, withTransitionalBackends } from "../../core/diff/backendTransition";
-import { renderLoadBalancerFiles } from "../../core/render/files";
-import { renderConfigTextByServer } from "../../core/diff/files";
-import { changesLoadBalancerAddresses, renderTemporaryBundle } from "../../core/diff/transitions";
-import { createRolloutRecord } from "../../core/diff/rollout";
-import { checkDiff } from "../../core/diff/checkDiff";
-import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
-import { bundleFiles, fileInBundle } from "../../core/render/bundle";
-import { SECRETS } from "./changes";
-import { INITIAL_SETTINGS, renderForSettings, scriptInstallerFor, type RolloutSettings } from "./rolloutSettings";
-import { stateOf } from "./state";
-import { SAMPLES } from "./samples";
-import { parseDeployedState } from "../../core/state/parseState";
-import { type StateResource, REMOTE_COMMAND_TYPE } from "../../core/state/resources";
-import type { RolloutRecord } from "../../core/state/rolloutRecord";
+import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../core/diff/change.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { isBackendTransitionDue, withTransitionalBackends } from "../../core/tiers/balancer/diff/backendTransition.ts";
+import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { renderConfigTextByServer } from "../../core/diff/files.ts";
+import { changesLoadBalancerAddresses, renderTemporaryBundle } from "../../core/diff/transitions.ts";
+import { createRolloutRecord } from "../../core/diff/rollout.ts";
+import { checkDiff } from "../../core/diff/checkDiff.ts";
+import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan.ts";
+import { bundleFiles, fileInBundle } from "../../core/push/render/bundle.ts";
+import { SECRETS } from "./changes.ts";
+import { INITIAL_SETTINGS, renderForSettings, scriptInstallerFor, type RolloutSettings } from "./rolloutSettings.ts";
+import { stateOf } from "./state.ts";
+import { SAMPLES } from "./samples.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
+import { type StateResource, REMOTE_COMMAND_TYPE } from "../../core/state/resources.ts";
+import type { RolloutRecord } from "../../core/state/rolloutRecord.ts";
 
 /** The inputs of a Pulumi Command. A change to any of them reruns the command. */
 interface CommandInputs {

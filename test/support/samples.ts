@@ -1,5 +1,5 @@
-import { RUNTIMES } from "../../core/tiers/app/runtimes";
-import { listSampleAppPaths, type SampleAppFiles } from "../../core/tiers/app/samples";
+import { RUNTIMES } from "../../core/tiers/app/runtimes.ts";
+import { listSampleAppPaths, type SampleAppFiles } from "../../core/tiers/app/samples.ts";
 
 export function samplesOf(text: string): SampleAppFiles {
   return Object.fromEntries(listSampleAppPaths().map((path) => [path, text]));

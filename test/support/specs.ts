@@ -1,8 +1,8 @@
-import "../../harness/isolateEnvironment";
-import { validate } from "../../core/config/validate";
-import { formatProblems } from "../../core/config/problems";
-import type { Spec } from "../../core/config/spec";
-import { EncryptedSecret } from "../../core/base/encrypted";
+import "../../dev/harness/isolateEnvironment.ts";
+import { validate } from "../../core/config/validate.ts";
+import { formatProblems } from "../../core/config/problems.ts";
+import type { Spec } from "../../core/config/spec.ts";
+import { EncryptedSecret } from "../../core/base/encrypted.ts";
 
 /** The unvalidated content of a stack file. */
 export type RawStack = Record<string, unknown>;

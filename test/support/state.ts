@@ -1,12 +1,12 @@
-import { managedServers } from "../../core/diff/change";
-import { renderConfigTextByServer } from "../../core/diff/files";
-import { internalSubnets } from "../../core/plan/addresses";
-import type { Plan } from "../../core/plan/plan";
-import { SAMPLES } from "./samples";
-import type { StateResource } from "../../core/state/resources";
-import { ServerConfig } from "../../core/state/ServerFiles";
-import type { Deployed } from "../../core/state/deployed";
-import { mapValues } from "../../core/base/records";
+import { managedServers } from "../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../core/diff/files.ts";
+import { internalSubnets } from "../../core/plan/addresses.ts";
+import type { Plan } from "../../core/plan/plan.ts";
+import { SAMPLES } from "./samples.ts";
+import type { StateResource } from "../../core/state/resources.ts";
+import { ServerConfig } from "../../core/state/ServerFiles.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { mapValues } from "../../core/base/records.ts";
 
 const CLUSTER = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster";
 const COMPONENTS = {

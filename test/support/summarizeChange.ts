@@ -1,11 +1,11 @@
-import { computeClusterChange } from "../../core/diff/change";
-import { renderConfigTextByServer } from "../../core/diff/files";
-import { parseDeployedState } from "../../core/state/parseState";
-import { summarizeDiff } from "../../core/diff/summarizeDiff";
-import { createPlan } from "../../core/plan/plan";
-import { SAMPLES } from "./samples";
-import { stateOf } from "./state";
-import { type RawStack, specOf } from "./specs";
+import { computeClusterChange } from "../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../core/diff/files.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
+import { summarizeDiff } from "../../core/diff/summarizeDiff.ts";
+import { createPlan } from "../../core/plan/plan.ts";
+import { SAMPLES } from "./samples.ts";
+import { stateOf } from "./state.ts";
+import { type RawStack, specOf } from "./specs.ts";
 
 /** Returns the preview summary for a change from one stack file to another. */
 export function summarizeChange(before: RawStack, now: RawStack): string {

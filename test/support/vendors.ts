@@ -1,4 +1,4 @@
-import { STORES } from "../../core/tiers/store/stores";
+import { STORES } from "../../core/tiers/store/stores.ts";
 
 /** A valid PGP public key that no repository is signed with. */
 export const PUBLIC_KEY = `-----BEGIN PGP PUBLIC KEY BLOCK-----

@@ -1,6 +1,6 @@
-import type { Problem } from "../problems";
-import type { PartialStackFile } from "../schema/draft";
-import type { KeyPathSegment } from "../schema/messages";
+import type { Problem } from "../problems.ts";
+import type { PartialStackFile } from "../schema/draft.ts";
+import type { KeyPathSegment } from "../schema/messages.ts";
 
 export type Group = NonNullable<NonNullable<PartialStackFile["appServers"]>[string]>;
 

@@ -1,13 +1,13 @@
-import { REGISTRY_PASSWORD_VARIABLE } from "../../tiers/app/container/container";
+import { REGISTRY_PASSWORD_VARIABLE } from "../../tiers/app/container/container.ts";
 import {
   IMAGE_FORMATS_DESCRIPTION,
   isImageArchive,
   looksLikeImageReference,
   parseImageReference,
-} from "../../tiers/app/container/imageReference";
-import { RUNTIMES } from "../../tiers/app/runtimes";
-import { quote } from "../schema/messages";
-import type { Group, GroupProblem } from "./appGroup";
+} from "../../tiers/app/container/imageReference.ts";
+import { RUNTIMES } from "../../tiers/app/runtimes.ts";
+import { quote } from "../schema/messages.ts";
+import type { Group, GroupProblem } from "./appGroup.ts";
 
 const KEYS_OF_A_DOCKERFILE = ["build", "exclude", "include", "packages"] as const;
 

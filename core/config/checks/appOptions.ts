@@ -1,17 +1,17 @@
-import { DEPENDENCY_INSTALLERS, findDependencyInstaller } from "../../tiers/app/dependencyInstallers";
-import { ENTRY_POINT_KEYS } from "../../tiers/app/entryPoint";
-import { APP_OPTION_KEYS, type AppOptions, hasBuildStep, normalizeReleasePath } from "../../tiers/app/options";
-import { isJarRelease } from "../../tiers/app/release";
-import { RUNTIMES } from "../../tiers/app/runtimes";
-import { expandRuntimeShorthand, RUNTIME_NAMES, RUNTIME_SHORTHANDS } from "../../tiers/app/runtimeShorthands";
-import { SMTP_PASSWORD_VARIABLE } from "../../tiers/app/smtp";
-import { PROXIED_APP_ENDPOINT } from "../../tiers/app/proxy/proxySettings";
-import { normalizeUrlPrefix, servesStaticFiles } from "../../tiers/app/staticFiles";
-import type { Problem } from "../problems";
-import { hasKey, sortedEntries } from "../schema/draft";
-import { formatKeyPath, quote } from "../schema/messages";
-import type { Group, GroupProblem } from "./appGroup";
-import { checkImageKeys } from "./appImages";
+import { DEPENDENCY_INSTALLERS, findDependencyInstaller } from "../../tiers/app/dependencyInstallers.ts";
+import { ENTRY_POINT_KEYS } from "../../tiers/app/entryPoint.ts";
+import { APP_OPTION_KEYS, type AppOptions, hasBuildStep, normalizeReleasePath } from "../../tiers/app/options.ts";
+import { isJarRelease } from "../../tiers/app/release.ts";
+import { RUNTIMES } from "../../tiers/app/runtimes.ts";
+import { expandRuntimeShorthand, RUNTIME_NAMES, RUNTIME_SHORTHANDS } from "../../tiers/app/runtimeShorthands.ts";
+import { SMTP_PASSWORD_VARIABLE } from "../../tiers/app/smtp.ts";
+import { PROXIED_APP_ENDPOINT } from "../../tiers/app/proxy/proxySettings.ts";
+import { normalizeUrlPrefix, servesStaticFiles } from "../../tiers/app/staticFiles.ts";
+import type { Problem } from "../problems.ts";
+import { hasKey, sortedEntries } from "../schema/draft.ts";
+import { formatKeyPath, quote } from "../schema/messages.ts";
+import type { Group, GroupProblem } from "./appGroup.ts";
+import { checkImageKeys } from "./appImages.ts";
 
 const KEYS_THAT_NEED_A_RELEASE = [
   "migrate",

@@ -1,7 +1,7 @@
-import type { Problem } from "../problems";
-import { type PartialStackFile, hasKey, sortedEntries } from "../schema/draft";
-import { quote } from "../schema/messages";
-import { checkSshPrivateKey, checkSshLoginSettings } from "./login";
+import type { Problem } from "../problems.ts";
+import { type PartialStackFile, hasKey, sortedEntries } from "../schema/draft.ts";
+import { quote } from "../schema/messages.ts";
+import { checkSshPrivateKey, checkSshLoginSettings } from "./login.ts";
 
 const MIN_BACKUP_PASSWORD_LENGTH = 20;
 const BACKUP_INTERVAL_HOURS = [1, 2, 3, 4, 6, 8, 12, 24];

@@ -1,9 +1,9 @@
-import { countConcurrentRequests } from "../../tiers/app/capacity";
-import { RUNTIMES } from "../../tiers/app/runtimes";
-import { expandRuntimeShorthand } from "../../tiers/app/runtimeShorthands";
-import type { Problem } from "../problems";
-import type { PartialStackFile } from "../schema/draft";
-import { formatKeyPath } from "../schema/messages";
+import { countConcurrentRequests } from "../../tiers/app/capacity.ts";
+import { RUNTIMES } from "../../tiers/app/runtimes.ts";
+import { expandRuntimeShorthand } from "../../tiers/app/runtimeShorthands.ts";
+import type { Problem } from "../problems.ts";
+import type { PartialStackFile } from "../schema/draft.ts";
+import { formatKeyPath } from "../schema/messages.ts";
 
 /**
  * Validates `processes` and `threads` of an application group. Groups that set neither are not checked, so that

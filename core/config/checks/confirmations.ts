@@ -1,9 +1,9 @@
-import type { Problem } from "../problems";
-import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
-import { findClosestMatch, quote } from "../schema/messages";
-import { appServerIds, nonAppServerIds } from "./names";
-import { STORES } from "../../tiers/store/stores";
-import { servingDatacenterNames } from "./quorum";
+import type { Problem } from "../problems.ts";
+import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft.ts";
+import { findClosestMatch, quote } from "../schema/messages.ts";
+import { appServerIds, nonAppServerIds } from "./names.ts";
+import { STORES } from "../../tiers/store/stores.ts";
+import { servingDatacenterNames } from "./quorum.ts";
 
 /** Validates `mayDelete`, `mayReplace` and `mayDestroy`, which confirm irreversible changes by naming their target. */
 export function* checkDestructiveChangeConfirmations(draft: PartialStackFile, stack: string): Generator<Problem> {

@@ -1,11 +1,11 @@
-import { DATABASE_ENGINES } from "../../tiers/database/engines";
-import { pickEngineSettings } from "../../tiers/database/schema";
-import { findServerSettingProblem } from "../../tiers/database/serverSettings";
-import type { Problem } from "../problems";
-import { type PartialStackFile, sortedEntries } from "../schema/draft";
-import { formatNameList, formatKeyPath } from "../schema/messages";
-import { checkDatabaseUsers } from "./databaseUsers";
-import { servingDatacenterNames } from "./quorum";
+import { DATABASE_ENGINES } from "../../tiers/database/engines.ts";
+import { pickEngineSettings } from "../../tiers/database/schema.ts";
+import { findServerSettingProblem } from "../../tiers/database/serverSettings.ts";
+import type { Problem } from "../problems.ts";
+import { type PartialStackFile, sortedEntries } from "../schema/draft.ts";
+import { formatNameList, formatKeyPath } from "../schema/messages.ts";
+import { checkDatabaseUsers } from "./databaseUsers.ts";
+import { servingDatacenterNames } from "./quorum.ts";
 
 /** Validates the settings that depend on the database engine. */
 export function* checkDatabase({ database, appServers, datacenters }: PartialStackFile): Generator<Problem> {

@@ -1,9 +1,9 @@
-import { DATABASE_ENGINES } from "../../tiers/database/engines";
-import { NO_DATABASE } from "../../tiers/database/users/groupAccounts";
-import { APP_DATABASE_NAME } from "../../tiers/database/users/users";
-import type { Problem } from "../problems";
-import { type PartialStackFile, sortedEntries } from "../schema/draft";
-import { formatNameList, formatKeyPath, quote } from "../schema/messages";
+import { DATABASE_ENGINES } from "../../tiers/database/engines.ts";
+import { NO_DATABASE } from "../../tiers/database/users/groupAccounts.ts";
+import { APP_DATABASE_NAME } from "../../tiers/database/users/users.ts";
+import type { Problem } from "../problems.ts";
+import { type PartialStackFile, sortedEntries } from "../schema/draft.ts";
+import { formatNameList, formatKeyPath, quote } from "../schema/messages.ts";
 
 /**
  * Names and passwords are inserted into shell commands and SQL without escaping, so their characters are restricted.

@@ -4,7 +4,7 @@ import {
   readNetworkOrAddress,
   readIpv4AddressRange,
   checkReservedAddress,
-} from "../addresses";
+} from "../addresses.ts";
 import {
   networkContainsIp,
   containsNetwork,
@@ -18,10 +18,10 @@ import {
   parseNetwork,
   parseAddressRange,
   type AddressRange,
-} from "../ip";
-import type { Problem } from "../problems";
-import { hasKey, type PartialStackFile } from "../schema/draft";
-import { formatNameList } from "../schema/messages";
+} from "../ip.ts";
+import type { Problem } from "../problems.ts";
+import { hasKey, type PartialStackFile } from "../schema/draft.ts";
+import { formatNameList } from "../schema/messages.ts";
 
 /** The external network settings that parsed successfully, for the checks that depend on them. */
 export interface ExternalNetworks {

@@ -1,4 +1,4 @@
-import { readHostAddress, readNetwork, readNetworkOrAddress, checkReservedAddress } from "../addresses";
+import { readHostAddress, readNetwork, readNetworkOrAddress, checkReservedAddress } from "../addresses.ts";
 import {
   networkContainsIp,
   containsNetwork,
@@ -11,9 +11,9 @@ import {
   nthIp,
   parseIp,
   parseNetwork,
-} from "../ip";
-import type { Problem } from "../problems";
-import type { PartialStackFile } from "../schema/draft";
+} from "../ip.ts";
+import type { Problem } from "../problems.ts";
+import type { PartialStackFile } from "../schema/draft.ts";
 
 /** The longest prefix that leaves enough addresses for the servers, which start at the network's 11th address. */
 const MAX_INTERNAL_PREFIX_LENGTH = 25;

@@ -1,7 +1,7 @@
-import { parseCronSchedule } from "../../base/cron";
-import type { Problem } from "../problems";
-import { type PartialStackFile, sortedEntries } from "../schema/draft";
-import { formatKeyPath, quote } from "../schema/messages";
+import { parseCronSchedule } from "../../base/cron.ts";
+import type { Problem } from "../problems.ts";
+import { type PartialStackFile, sortedEntries } from "../schema/draft.ts";
+import { formatKeyPath, quote } from "../schema/messages.ts";
 
 export function* checkJobSchedules(group: string, { appServers }: PartialStackFile): Generator<Problem> {
   for (const [name, job] of sortedEntries(appServers?.[group]?.jobs)) {

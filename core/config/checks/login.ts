@@ -1,9 +1,9 @@
 import { createPrivateKey } from "node:crypto";
-import { EncryptedSecret } from "../../base/encrypted";
-import type { Problem } from "../problems";
-import type { PartialStackFile } from "../schema/draft";
-import { setSecretHint } from "../schema/issues";
-import { formatKeyPath, quote } from "../schema/messages";
+import { EncryptedSecret } from "../../base/encrypted.ts";
+import type { Problem } from "../problems.ts";
+import type { PartialStackFile } from "../schema/draft.ts";
+import { setSecretHint } from "../schema/issues.ts";
+import { formatKeyPath, quote } from "../schema/messages.ts";
 
 /**
  * Host key types supported by both current sshd and the SSH client that deploys files (RFC 8709, RFC 5656, RFC 8332).

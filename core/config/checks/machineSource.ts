@@ -1,8 +1,8 @@
-import type { Problem } from "../problems";
-import { sortedKeys, type PartialStackFile } from "../schema/draft";
-import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
-import { APP_OPTION_KEYS } from "../../tiers/app/options";
-import { MACHINE_SOURCES } from "../../base/machineSources";
+import type { Problem } from "../problems.ts";
+import { sortedKeys, type PartialStackFile } from "../schema/draft.ts";
+import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages.ts";
+import { APP_OPTION_KEYS } from "../../tiers/app/options.ts";
+import { MACHINE_SOURCES } from "../../base/machineSources.ts";
 
 /** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. `*` stands for any name. */
 const CLOUD_ONLY_KEYS: KeyPathSegment[][] = [

@@ -1,16 +1,16 @@
-import { checkDatabase } from "./database";
-import type { Problem } from "../problems";
-import { RELEASE_TRANSFER_PORT } from "../spec";
-import { countServersByDatacenter } from "../../tiers/app/countServersByDatacenter";
-import { RUNTIME_NAMES } from "../../tiers/app/runtimeShorthands";
-import { DATABASE_ENGINES } from "../../tiers/database/engines";
-import { checkProcessAndThreadCounts } from "./capacity";
-import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
-import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages";
-import { servingDatacenterNames } from "./quorum";
-import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent";
-import { checkJobSchedules } from "./jobs";
-import { checkAppOptions } from "./appOptions";
+import { checkDatabase } from "./database.ts";
+import type { Problem } from "../problems.ts";
+import { RELEASE_TRANSFER_PORT } from "../spec.ts";
+import { countServersByDatacenter } from "../../tiers/app/countServersByDatacenter.ts";
+import { RUNTIME_NAMES } from "../../tiers/app/runtimeShorthands.ts";
+import { DATABASE_ENGINES } from "../../tiers/database/engines.ts";
+import { checkProcessAndThreadCounts } from "./capacity.ts";
+import { sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft.ts";
+import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages.ts";
+import { servingDatacenterNames } from "./quorum.ts";
+import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent.ts";
+import { checkJobSchedules } from "./jobs.ts";
+import { checkAppOptions } from "./appOptions.ts";
 
 /** Ports that are already in use on every application server, each with its error message. */
 const RESERVED_APP_SERVER_PORTS = new Map([

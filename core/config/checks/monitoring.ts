@@ -1,8 +1,8 @@
-import { MONITORING_PORTS } from "../../tiers/monitoring/monitoring";
-import { RECEIVER_NAMES } from "../../tiers/monitoring/receivers";
-import type { Problem } from "../problems";
-import type { PartialStackFile } from "../schema/draft";
-import { hasKeyAtPath } from "./machineSource";
+import { MONITORING_PORTS } from "../../tiers/monitoring/monitoring.ts";
+import { RECEIVER_NAMES } from "../../tiers/monitoring/receivers.ts";
+import type { Problem } from "../problems.ts";
+import type { PartialStackFile } from "../schema/draft.ts";
+import { hasKeyAtPath } from "./machineSource.ts";
 
 const formatSecretHint = (key: string): string =>
   `run \`pulumi config set --secret --path ha-cluster:monitoring.alerts.${key}\``;

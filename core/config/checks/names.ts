@@ -1,8 +1,8 @@
-import { countServersByDatacenter } from "../../tiers/app/countServersByDatacenter";
-import type { Problem } from "../problems";
-import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
-import { formatNameList, formatKeyPath, quote } from "../schema/messages";
-import { servingDatacenterNames } from "./quorum";
+import { countServersByDatacenter } from "../../tiers/app/countServersByDatacenter.ts";
+import type { Problem } from "../problems.ts";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft.ts";
+import { formatNameList, formatKeyPath, quote } from "../schema/messages.ts";
+import { servingDatacenterNames } from "./quorum.ts";
 
 /** Group names that would clash with the IDs of load balancers (lb-…) and database servers (db-…). */
 const RESERVED_APP_GROUP_NAMES = ["db", "lb"];

@@ -1,6 +1,6 @@
-import type { Problem } from "../problems";
-import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft";
-import { quote } from "../schema/messages";
+import type { Problem } from "../problems.ts";
+import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft.ts";
+import { quote } from "../schema/messages.ts";
 
 export function* checkDatacenters(draft: PartialStackFile): Generator<Problem> {
   yield* checkDatacenterCount(draft);

@@ -1,10 +1,10 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
-import { EncryptedSecret } from "../../base/encrypted";
-import { type PemBlock, splitPemBlocks, normalizePem } from "../pem";
-import type { Problem } from "../problems";
-import { sortedEntries, type PartialStackFile } from "../schema/draft";
-import { setSecretHint } from "../schema/issues";
-import { formatKeyPath } from "../schema/messages";
+import { EncryptedSecret } from "../../base/encrypted.ts";
+import { type PemBlock, splitPemBlocks, normalizePem } from "../pem.ts";
+import type { Problem } from "../problems.ts";
+import { sortedEntries, type PartialStackFile } from "../schema/draft.ts";
+import { setSecretHint } from "../schema/issues.ts";
+import { formatKeyPath } from "../schema/messages.ts";
 
 const MIN_ROOT_SECRET_LENGTH = 32;
 const MIN_DISTINCT_CHARACTERS = 8;

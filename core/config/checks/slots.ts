@@ -1,6 +1,6 @@
-import type { Problem } from "../problems";
-import { sortedEntries, type PartialStackFile } from "../schema/draft";
-import { formatKeyPath } from "../schema/messages";
+import type { Problem } from "../problems.ts";
+import { sortedEntries, type PartialStackFile } from "../schema/draft.ts";
+import { formatKeyPath } from "../schema/messages.ts";
 
 /**
  * Checks that no two datacenters, and no two application groups, share a slot: the number that determines their

@@ -1,10 +1,10 @@
-import type { Problem } from "../problems";
-import { hasKey, type PartialStackFile, sortedEntries, sortedKeys } from "../schema/draft";
-import { formatKeyPath, formatNameList, quote } from "../schema/messages";
-import { checkPerDatacenterMap } from "./machines";
-import { servingDatacenterNames } from "./quorum";
-import { normalizeReleasePath } from "../../tiers/app/options";
-import { findReleasePathProblem } from "./appOptions";
+import type { Problem } from "../problems.ts";
+import { hasKey, type PartialStackFile, sortedEntries, sortedKeys } from "../schema/draft.ts";
+import { formatKeyPath, formatNameList, quote } from "../schema/messages.ts";
+import { checkPerDatacenterMap } from "./machines.ts";
+import { servingDatacenterNames } from "./quorum.ts";
+import { normalizeReleasePath } from "../../tiers/app/options.ts";
+import { findReleasePathProblem } from "./appOptions.ts";
 
 /** Validates `storage`, and the `shared` folders of the application groups. */
 export function* checkStorage(draft: PartialStackFile, raw: Record<string, unknown>): Generator<Problem> {

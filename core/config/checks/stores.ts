@@ -1,7 +1,7 @@
-import { STORES, getStoreDefinition } from "../../tiers/store/stores";
-import type { Problem } from "../problems";
-import { type PartialStackFile, sortedKeys, sortedEntries } from "../schema/draft";
-import { formatNameList, formatKeyPath, quote } from "../schema/messages";
+import { STORES, getStoreDefinition } from "../../tiers/store/stores.ts";
+import type { Problem } from "../problems.ts";
+import { type PartialStackFile, sortedKeys, sortedEntries } from "../schema/draft.ts";
+import { formatNameList, formatKeyPath, quote } from "../schema/messages.ts";
 
 /** Checks the stores for port conflicts on the internal VIP, and validates the application groups that use them. */
 export function* checkStores({ stores, database, appServers }: PartialStackFile): Generator<Problem> {

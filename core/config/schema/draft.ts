@@ -1,9 +1,9 @@
-import type { Problem } from "../problems";
-import { EncryptedSecret } from "../../base/encrypted";
-import { fillDefaults } from "./introspect";
-import { explainZodIssue, reportUnknownKey, type SchemaViolation } from "./issues";
-import { stackFileSchema, type StackFile } from "./stackFile";
-import { formatKeyPath, type KeyPathSegment } from "./messages";
+import type { Problem } from "../problems.ts";
+import { EncryptedSecret } from "../../base/encrypted.ts";
+import { fillDefaults } from "./introspect.ts";
+import { explainZodIssue, reportUnknownKey, type SchemaViolation } from "./issues.ts";
+import { stackFileSchema, type StackFile } from "./stackFile.ts";
+import { formatKeyPath, type KeyPathSegment } from "./messages.ts";
 
 /**
  * The usable part of a stack file: constant defaults are filled in, unknown keys are removed, and missing or mistyped

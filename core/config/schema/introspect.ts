@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { docs, fieldDescriptions, type FieldDescription, type StackKeyDocs } from "../../base/fields";
-import type { KeyPathSegment } from "./messages";
+import { docs, fieldDescriptions, type FieldDescription, type StackKeyDocs } from "../../base/fields.ts";
+import type { KeyPathSegment } from "./messages.ts";
 
 /*
  * Inspects the zod schema: the keys at a path, their descriptions and their defaults. zod documents `def` for this

@@ -1,10 +1,10 @@
 import type { z } from "zod";
-import type { Problem } from "../problems";
-import { EncryptedSecret } from "../../base/encrypted";
-import type { FieldValidationError } from "../../base/fields";
-import { findFieldDescription, mustRedactValueAtPath, knownKeys } from "./introspect";
-import { stackFileSchema } from "./stackFile";
-import { describeValue, formatNameList, findClosestMatch, formatKeyPath, type KeyPathSegment } from "./messages";
+import type { Problem } from "../problems.ts";
+import { EncryptedSecret } from "../../base/encrypted.ts";
+import type { FieldValidationError } from "../../base/fields.ts";
+import { findFieldDescription, mustRedactValueAtPath, knownKeys } from "./introspect.ts";
+import { stackFileSchema } from "./stackFile.ts";
+import { describeValue, formatNameList, findClosestMatch, formatKeyPath, type KeyPathSegment } from "./messages.ts";
 
 /** A schema violation, with the path of the value that it makes unusable. */
 export interface SchemaViolation {

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { docs, fieldDescriptions, patternStringSchema, secret, text, booleanSchema } from "../../base/fields";
-import { buildExistingHostSchemaFields } from "../../base/host";
+import { docs, fieldDescriptions, patternStringSchema, secret, text, booleanSchema } from "../../base/fields.ts";
+import { buildExistingHostSchemaFields } from "../../base/host.ts";
 
 const existingLoadBalancerSchema = z
   .strictObject({

@@ -1,5 +1,5 @@
 import { distance } from "fastest-levenshtein";
-import { EncryptedSecret } from "../../base/encrypted";
+import { EncryptedSecret } from "../../base/encrypted.ts";
 
 export type KeyPathSegment = string | number;
 

@@ -1,10 +1,10 @@
 import { z } from "zod";
-import { bootVolumeSchema } from "../../base/bootVolume";
-import { MAX_DATACENTERS } from "../spec";
-import { acmeSchema } from "./acme";
-import { appServersSchema } from "../../tiers/app/schema";
-import { backupSchema } from "../../tiers/backup/schema";
-import { databaseSchema } from "../../tiers/database/schema";
+import { bootVolumeSchema } from "../../base/bootVolume.ts";
+import { MAX_DATACENTERS } from "../spec.ts";
+import { acmeSchema } from "../../tiers/balancer/schema/acme.ts";
+import { appServersSchema } from "../../tiers/app/schema.ts";
+import { backupSchema } from "../../tiers/backup/schema.ts";
+import { databaseSchema } from "../../tiers/database/schema.ts";
 import {
   docs,
   multilineStringSchema,
@@ -15,14 +15,14 @@ import {
   text,
   wholeNumber,
   booleanSchema,
-} from "../../base/fields";
-import { machinesSchema } from "./machines";
-import { servicesSchema } from "./services";
-import { storesSchema } from "../../tiers/store/schema";
-import { storageSchema } from "../../tiers/storage/schema";
-import { haproxySchema } from "./haproxy";
-import { ownConfigSchema } from "./ownConfig";
-import { MONITORING_SCHEMA_FIELDS } from "../../tiers/monitoring/schema";
+} from "../../base/fields.ts";
+import { machinesSchema } from "./machines.ts";
+import { servicesSchema } from "../../tiers/balancer/schema/services.ts";
+import { storesSchema } from "../../tiers/store/schema.ts";
+import { storageSchema } from "../../tiers/storage/schema.ts";
+import { haproxySchema } from "../../tiers/balancer/schema/haproxy.ts";
+import { ownConfigSchema } from "../../hosts/schema/ownConfig.ts";
+import { MONITORING_SCHEMA_FIELDS } from "../../tiers/monitoring/schema.ts";
 
 /*
  * The schema of a stack file: keys, types, numeric ranges and constant defaults. Rules that involve several keys or

@@ -1,6 +1,6 @@
-import type { Problem } from "../../config/problems";
-import type { Plan } from "../../plan/plan";
-import type { Deployed } from "../../state/deployed";
+import type { Problem } from "../../config/problems.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { Deployed } from "../../state/deployed.ts";
 
 /** Whether the stack has never created or configured a server. */
 export function isNewCluster({ publicKey, configs }: Pick<Deployed, "publicKey" | "configs">): boolean {

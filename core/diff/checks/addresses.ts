@@ -1,11 +1,11 @@
-import { networkContainsIp, parseIp } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import { formatNameList, formatKeyPath } from "../../config/schema/messages";
-import { parseNetworkOrThrow } from "../../plan/addresses";
-import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
-import type { Change } from "../change";
-import type { Deployed } from "../../state/deployed";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
+import { networkContainsIp, parseIp } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages.ts";
+import { parseNetworkOrThrow } from "../../plan/addresses.ts";
+import type { Plan, PlannedLoadBalancer } from "../../plan/plan.ts";
+import type { Change } from "../change.ts";
+import type { Deployed } from "../../state/deployed.ts";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
 
 /**
  * Returns the stack file key to report when a load balancer's external IP address changes: the key of either the subnet

@@ -1,8 +1,8 @@
-import type { Problem } from "../../config/problems";
-import { formatNameList, formatKeyPath } from "../../config/schema/messages";
-import type { Change } from "../change";
-import type { Deployed, DeployedServer } from "../../state/deployed";
-import { isTiedToDatacenter, type Server } from "../../plan/servers";
+import type { Problem } from "../../config/problems.ts";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages.ts";
+import type { Change } from "../change.ts";
+import type { Deployed, DeployedServer } from "../../state/deployed.ts";
+import { isTiedToDatacenter, type Server } from "../../plan/servers.ts";
 
 /**
  * Checks the removal of datacenters. It must not be combined with adding one, which may be a rename, and must not

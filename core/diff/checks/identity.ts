@@ -1,17 +1,17 @@
-import { networkContainsIp, containsNetwork, parseIp } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import { formatNameList, formatKeyPath } from "../../config/schema/messages";
-import { parseNetworkOrThrow } from "../../plan/addresses";
-import type { Plan, PlannedAppServer } from "../../plan/plan";
-import { rootSecretFingerprintOf } from "../../plan/versions";
-import { INTERNAL_GATEWAY_FILE } from "../../render/system";
-import type { Change } from "../change";
-import type { Deployed } from "../../state/deployed";
-import { DATABASE_ENGINES } from "../../tiers/database/engines";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
-import type { PlannedAndDeployedServer } from "../matched";
-import { formatSshUserAndKeyVersions } from "../../state/login";
-import { hasCloud } from "../../base/machineSources";
+import { networkContainsIp, containsNetwork, parseIp } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages.ts";
+import { parseNetworkOrThrow } from "../../plan/addresses.ts";
+import type { Plan, PlannedAppServer } from "../../plan/plan.ts";
+import { rootSecretFingerprintOf } from "../../plan/versions.ts";
+import { INTERNAL_GATEWAY_FILE } from "../../push/render/system.ts";
+import type { Change } from "../change.ts";
+import type { Deployed } from "../../state/deployed.ts";
+import { DATABASE_ENGINES } from "../../tiers/database/engines.ts";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
+import type { PlannedAndDeployedServer } from "../matched.ts";
+import { formatSshUserAndKeyVersions } from "../../state/login.ts";
+import { hasCloud } from "../../base/machineSources.ts";
 
 /* Checks for settings that cannot be changed after creation, such as names, addresses and keys. */
 

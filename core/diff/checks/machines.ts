@@ -1,8 +1,8 @@
-import type { Problem } from "../../config/problems";
-import { formatNameList, formatKeyPath } from "../../config/schema/messages";
-import type { Change } from "../change";
-import type { PlannedServer } from "../../plan/plan";
-import { isTiedToDatacenter } from "../../plan/servers";
+import type { Problem } from "../../config/problems.ts";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages.ts";
+import type { Change } from "../change.ts";
+import type { PlannedServer } from "../../plan/plan.ts";
+import { isTiedToDatacenter } from "../../plan/servers.ts";
 
 /** Refuses to configure a server that Nova failed to create. Every attempt would take minutes and then fail. */
 export function checkFailedServers({ unfinished: pairs }: Change): Problem[] {

@@ -1,23 +1,23 @@
 import { createHash } from "node:crypto";
-import { NEW_ROOT_SECRET_HINT } from "../../config/checks/secrets";
-import { ENCRYPTED_PLACEHOLDER } from "../../base/encrypted";
-import { containsNetwork, parseNetwork } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import type { Secrets } from "../../config/spec";
-import type { Plan } from "../../plan/plan";
-import { rootSecretFingerprintOf, secretVersionNumber } from "../../plan/versions";
-import { hostKeyKindForVersion, ROOT_SECRET_V2_PREFIX } from "../../secrets/derive";
-import type { Change } from "../change";
-import { isNewCluster } from "./access";
+import { NEW_ROOT_SECRET_HINT } from "../../config/checks/secrets.ts";
+import { ENCRYPTED_PLACEHOLDER } from "../../base/encrypted.ts";
+import { containsNetwork, parseNetwork } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import type { Secrets } from "../../config/spec.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { rootSecretFingerprintOf, secretVersionNumber } from "../../plan/versions.ts";
+import { hostKeyKindForVersion, ROOT_SECRET_V2_PREFIX } from "../../secrets/derive.ts";
+import type { Change } from "../change.ts";
+import { isNewCluster } from "./access.ts";
 import {
   pickOverridableVrrpSettings,
   getDeployedVrrpSettings,
   getPlannedVrrpSettings,
   type VrrpAdvertSettings,
-} from "../adverts";
-import type { Deployed } from "../../state/deployed";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
-import { findPasswordRotationTarget } from "../sshRoutes";
+} from "../../tiers/balancer/diff/adverts.ts";
+import type { Deployed } from "../../state/deployed.ts";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
+import { findPasswordRotationTarget } from "../sshRoutes.ts";
 
 /**
  * The databases accept at most two passwords, because client libraries retry with an alternative password only once.

@@ -1,13 +1,13 @@
-import type { Problem } from "../../config/problems";
-import { formatKeyPath, formatNameList } from "../../config/schema/messages";
-import type { DedicatedHostsPlan, Plan } from "../../plan/plan";
-import type { StoragePlan } from "../../plan/servers";
-import { SHARED_FOLDERS_FILE, sharedMountSourceOf } from "../../tiers/app/render/sharedFolders";
-import type { Change } from "../change";
-import { findDiskInService } from "../dedicatedHosts";
-import type { Deployed, DeployedServer } from "../../state/deployed";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
-import { datacenterOf } from "./departures";
+import type { Problem } from "../../config/problems.ts";
+import { formatKeyPath, formatNameList } from "../../config/schema/messages.ts";
+import type { DedicatedHostsPlan, Plan } from "../../plan/plan.ts";
+import type { StoragePlan } from "../../plan/servers.ts";
+import { SHARED_FOLDERS_FILE, sharedMountSourceOf } from "../../tiers/app/render/sharedFolders.ts";
+import type { Change } from "../change.ts";
+import { findDiskInService } from "../../hosts/diff/dedicatedHosts.ts";
+import type { Deployed, DeployedServer } from "../../state/deployed.ts";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
+import { datacenterOf } from "./departures.ts";
 
 /** Refuses changes that would lose the shared files, or cut off the applications that use them. */
 export function* checkStorageChange(

@@ -1,14 +1,14 @@
-import type { Problem } from "../../config/problems";
-import { formatNameList } from "../../config/schema/messages";
-import type { Plan } from "../../plan/plan";
-import { getStoreNameOfServer, getStoreDefinition, storeEnvironmentVariableName } from "../../tiers/store/stores";
-import type { Change } from "../change";
-import type { Deployed } from "../../state/deployed";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
-import type { VendorSettings } from "../../tiers/store/vendor";
-import { bundleFiles, changedFiles } from "../../render/bundle";
-import { renderStoreConfigFiles } from "../../tiers/store/render/files";
-import { ServerConfig } from "../../state/ServerFiles";
+import type { Problem } from "../../config/problems.ts";
+import { formatNameList } from "../../config/schema/messages.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { getStoreNameOfServer, getStoreDefinition, storeEnvironmentVariableName } from "../../tiers/store/stores.ts";
+import type { Change } from "../change.ts";
+import type { Deployed } from "../../state/deployed.ts";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
+import type { VendorSettings } from "../../tiers/store/vendor.ts";
+import { bundleFiles, changedFiles } from "../../push/render/bundle.ts";
+import { renderStoreConfigFiles } from "../../tiers/store/render/storeFiles.ts";
+import { ServerConfig } from "../../state/ServerFiles.ts";
 
 /**
  * Checks the removal of a whole data store. The removal requires `mayDelete`, and no application may still use the

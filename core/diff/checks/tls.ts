@@ -1,18 +1,18 @@
-import { RUN_ENV_VARIABLES } from "../../base/switches";
-import type { Problem } from "../../config/problems";
-import { formatNameList } from "../../config/schema/messages";
-import type { Plan } from "../../plan/plan";
+import { RUN_ENV_VARIABLES } from "../../base/switches.ts";
+import type { Problem } from "../../config/problems.ts";
+import { formatNameList } from "../../config/schema/messages.ts";
+import type { Plan } from "../../plan/plan.ts";
 import {
   isTlsLevelAtLeast,
   DATABASE_TLS_LEVELS,
   getDatabaseTlsLevel,
   type DatabaseTlsLevel,
-} from "../../tiers/database/tls";
-import type { Change } from "../change";
-import type { Deployed } from "../../state/deployed";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
-import type { PlannedAndDeployedServer } from "../matched";
-import { APP_ENV_FILE, ServerConfig } from "../../state/ServerFiles";
+} from "../../tiers/database/tls.ts";
+import type { Change } from "../change.ts";
+import type { Deployed } from "../../state/deployed.ts";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
+import type { PlannedAndDeployedServer } from "../matched.ts";
+import { APP_ENV_FILE, ServerConfig } from "../../state/ServerFiles.ts";
 
 /**
  * Refuses TLS changes that would leave databases or applications unable to communicate at any point of a run, including

@@ -1,24 +1,24 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Problem } from "../../config/problems";
-import { ACME_CERTIFICATES_FILE } from "../../render/acme";
-import { formatNameList, formatKeyPath } from "../../config/schema/messages";
-import { certificatePath } from "../../plan/haproxy";
-import type { Plan } from "../../plan/plan";
-import type { RolloutOverrides } from "../../plan/transition";
-import { listVips } from "../../render/network";
+import type { Problem } from "../../config/problems.ts";
+import { ACME_CERTIFICATES_FILE } from "../../tiers/balancer/render/acme.ts";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages.ts";
+import { certificatePath } from "../../tiers/balancer/plan/haproxy.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { RolloutOverrides } from "../../tiers/balancer/plan/transition.ts";
+import { listVips } from "../../push/render/network.ts";
 import {
   type VrrpSettingsByInstance,
   getDeployedVrrpSettings,
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
-} from "../adverts";
-import type { Change } from "../change";
-import { formatEndpoint, plannedReadEndpoint } from "../database";
-import type { Deployed } from "../../state/deployed";
-import { changesLoadBalancerAddresses } from "../transitions";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs";
-import { configKeyForAddressChange } from "./addresses";
-import { ServerConfig } from "../../state/ServerFiles";
+} from "../../tiers/balancer/diff/adverts.ts";
+import type { Change } from "../change.ts";
+import { formatEndpoint, plannedReadEndpoint } from "../database.ts";
+import type { Deployed } from "../../state/deployed.ts";
+import { changesLoadBalancerAddresses } from "../transitions.ts";
+import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
+import { configKeyForAddressChange } from "./addresses.ts";
+import { ServerConfig } from "../../state/ServerFiles.ts";
 
 /**
  * Refuses a VRRP change if an interrupted `pulumi up` left the load balancers with different VRRP settings, and no

@@ -1,8 +1,8 @@
-import type { Problem } from "../../config/problems";
-import { formatNameList, formatKeyPath } from "../../config/schema/messages";
-import type { Change, CloudFacts } from "../change";
-import { zoneCapacityKey } from "../zoneMoves";
-import type { PlannedServer } from "../../plan/plan";
+import type { Problem } from "../../config/problems.ts";
+import { formatNameList, formatKeyPath } from "../../config/schema/messages.ts";
+import type { Change, CloudFacts } from "../change.ts";
+import { zoneCapacityKey } from "../zoneMoves.ts";
+import type { PlannedServer } from "../../plan/plan.ts";
 
 /** The advice for a move into a full availability zone. Moving through an unused zone needs no spare hypervisor. */
 export const MOVE_VIA_UNUSED_ZONE_HINT =

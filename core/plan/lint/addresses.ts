@@ -1,8 +1,8 @@
-import { networkContainsIp, containsNetwork, formatIp, parseIp } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import type { Spec } from "../../config/spec";
-import { parseNetworkOrThrow } from "../addresses";
-import { listInternalServers, type Plan, listServers } from "../plan";
+import { networkContainsIp, containsNetwork, formatIp, parseIp } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import type { Spec } from "../../config/spec.ts";
+import { parseNetworkOrThrow } from "../addresses.ts";
+import { listInternalServers, type Plan, listServers } from "../plan.ts";
 
 /** Finds conflicts with the addresses assigned to the servers, and networks that are too small for the servers. */
 export function checkAddresses(spec: Spec, planned: Plan): Problem[] {

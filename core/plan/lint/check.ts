@@ -1,20 +1,20 @@
-import { NOTHING_DEPLOYED, type DeployedLayout } from "../../config/slots";
-import { checkAcmeRequirements } from "./acme";
-import type { Problem } from "../../config/problems";
-import type { Spec } from "../../config/spec";
-import type { Plan } from "../plan";
-import { checkAddresses } from "./addresses";
-import { checkNewCluster } from "./newCluster";
-import { checkCertificates, listCertificateWarnings } from "./certificates";
-import { warnTooManyDatabaseConnections } from "./connections";
-import { checkFirewall } from "./firewall";
-import { checkListeners } from "./listeners";
-import { warnGroupsWithoutRedundancy } from "./redundancy";
-import { checkTcpBypasses } from "./tcpBypass";
-import { checkTimers, warnSlowFailover } from "./timers";
-import { checkVips } from "./vips";
-import { checkVrrp } from "./vrrp";
-import { checkBackendOptions } from "./backendOptions";
+import { NOTHING_DEPLOYED, type DeployedLayout } from "../../config/slots.ts";
+import { checkAcmeRequirements } from "../../tiers/balancer/plan/lint/acme.ts";
+import type { Problem } from "../../config/problems.ts";
+import type { Spec } from "../../config/spec.ts";
+import type { Plan } from "../plan.ts";
+import { checkAddresses } from "./addresses.ts";
+import { checkNewCluster } from "./newCluster.ts";
+import { checkCertificates, listCertificateWarnings } from "../../tiers/balancer/plan/lint/certificates.ts";
+import { warnTooManyDatabaseConnections } from "../../tiers/balancer/plan/lint/connections.ts";
+import { checkFirewall } from "./firewall.ts";
+import { checkListeners } from "./listeners.ts";
+import { warnGroupsWithoutRedundancy } from "./redundancy.ts";
+import { checkTcpBypasses } from "../../tiers/balancer/plan/lint/tcpBypass.ts";
+import { checkTimers, warnSlowFailover } from "./timers.ts";
+import { checkVips } from "./vips.ts";
+import { checkVrrp } from "./vrrp.ts";
+import { checkBackendOptions } from "../../tiers/balancer/plan/lint/backendOptions.ts";
 
 /**
  * Finds the errors that are only visible once the cluster has been planned: conflicts with the servers' addresses, and

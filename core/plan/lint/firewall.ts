@@ -1,10 +1,10 @@
-import { parseNetwork, type IpFamily } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import type { Service, Spec } from "../../config/spec";
-import { SSH_PORT, type FirewallRule, type FirewallZone, firewallZoneOf } from "../firewall";
-import { METRICS_PORT } from "../haproxy";
-import type { Plan } from "../plan";
-import { internalPlanError, groupBy } from "./report";
+import { parseNetwork, type IpFamily } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import type { Service, Spec } from "../../config/spec.ts";
+import { SSH_PORT, type FirewallRule, type FirewallZone, firewallZoneOf } from "../firewall.ts";
+import { METRICS_PORT } from "../../tiers/balancer/plan/haproxy.ts";
+import type { Plan } from "../plan.ts";
+import { internalPlanError, groupBy } from "./report.ts";
 
 const CHECKED_SOURCE_FILE = "core/plan/firewall.ts";
 const ANY_SOURCE = "anybody";

@@ -1,6 +1,6 @@
-import { formatEndpoint } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import type { Service, Spec } from "../../config/spec";
+import { formatEndpoint } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import type { Service, Spec } from "../../config/spec.ts";
 import {
   certificatePath,
   METRICS_PORT,
@@ -9,12 +9,12 @@ import {
   type Frontend,
   type HaproxyPlan,
   type RoutingRule,
-} from "../haproxy";
-import type { Plan, PlannedLoadBalancer } from "../plan";
-import { buildMatchingRequest, type RequestMatch, listRequestMatches } from "../routing";
-import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
-import { databaseBackendOf, READERS_BACKEND } from "../../tiers/database/engines";
-import { getStoreBackendName, getStoreDefinition } from "../../tiers/store/stores";
+} from "../../tiers/balancer/plan/haproxy.ts";
+import type { Plan, PlannedLoadBalancer } from "../plan.ts";
+import { buildMatchingRequest, type RequestMatch, listRequestMatches } from "../../tiers/balancer/plan/routing.ts";
+import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report.ts";
+import { databaseBackendOf, READERS_BACKEND } from "../../tiers/database/engines.ts";
+import { getStoreBackendName, getStoreDefinition } from "../../tiers/store/stores.ts";
 
 /** A port that haproxy must listen on, and where its requests must go. */
 interface ExpectedListener {
@@ -30,7 +30,7 @@ interface ExpectedListener {
   requestMatches: RequestMatch[];
 }
 
-const CHECKED_SOURCE_FILE = "core/plan/planHaproxy.ts";
+const CHECKED_SOURCE_FILE = "core/tiers/balancer/plan/planHaproxy.ts";
 
 /**
  * Checks that each service is bound on every address of its VIPs and routed to its backend, and that nothing else is

@@ -1,8 +1,8 @@
-import { networkContainsIp, parseIp } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import type { Spec } from "../../config/spec";
-import { parseNetworkOrThrow } from "../addresses";
-import { type Plan, listServers } from "../plan";
+import { networkContainsIp, parseIp } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import type { Spec } from "../../config/spec.ts";
+import { parseNetworkOrThrow } from "../addresses.ts";
+import { type Plan, listServers } from "../plan.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

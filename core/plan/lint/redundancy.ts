@@ -1,7 +1,7 @@
-import type { Problem } from "../../config/problems";
-import { formatKeyPath } from "../../config/schema/messages";
-import type { Plan } from "../plan";
-import { groupBy } from "./report";
+import type { Problem } from "../../config/problems.ts";
+import { formatKeyPath } from "../../config/schema/messages.ts";
+import type { Plan } from "../plan.ts";
+import { groupBy } from "./report.ts";
 
 /** Warns about each group of cloud servers that does not survive the loss of a server or of a datacenter. */
 export function* warnGroupsWithoutRedundancy({ appServers }: Plan): Iterable<Problem> {

@@ -1,5 +1,5 @@
-import type { Problem } from "../../config/problems";
-import type { Plan, PlannedLoadBalancer } from "../plan";
+import type { Problem } from "../../config/problems.ts";
+import type { Plan, PlannedLoadBalancer } from "../plan.ts";
 
 /**
  * Builds the report of a bug in ha-cluster: the plan or a rendered file contradicts the stack file. `file` is the

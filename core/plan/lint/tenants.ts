@@ -1,9 +1,9 @@
-import { networkContainsIp, formatNetwork, type Network, networksOverlap, parseIp } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import { parseNetworkOrThrow } from "../addresses";
-import { listServers } from "../plan";
-import type { Tenant } from "../tenants";
-import { hasCloud, ownsServers } from "../../base/machineSources";
+import { networkContainsIp, formatNetwork, type Network, networksOverlap, parseIp } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import { parseNetworkOrThrow } from "../addresses.ts";
+import { listServers } from "../plan.ts";
+import type { Tenant } from "../tenants.ts";
+import { hasCloud, ownsServers } from "../../base/machineSources.ts";
 
 /** An address or subnet that only one customer may use. `path` is the stack file key that assigns it. */
 interface NetworkClaim {
@@ -74,7 +74,7 @@ export function checkTenantConflicts(
 }
 
 /**
- * Whether two clusters may be on the same external network. The local test OpenStack (lab/) counts as a separate
+ * Whether two clusters may be on the same external network. The local test OpenStack (dev/lab/) counts as a separate
  * provider, whatever its addresses. Any other two clouds may be projects of one provider.
  */
 function mayShareNetwork(own: Tenant, other: Tenant): boolean {

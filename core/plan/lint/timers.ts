@@ -1,12 +1,12 @@
-import type { Problem } from "../../config/problems";
-import { formatKeyPath } from "../../config/schema/messages";
-import type { HaproxyPlan, DatabaseStatusCheck } from "../haproxy";
-import type { Plan, PlannedLoadBalancer } from "../plan";
-import type { HaproxyTimers } from "../timers";
-import type { TrackScript } from "../vrrp";
-import { internalPlanError, checkEachLoadBalancer } from "./report";
+import type { Problem } from "../../config/problems.ts";
+import { formatKeyPath } from "../../config/schema/messages.ts";
+import type { HaproxyPlan, DatabaseStatusCheck } from "../../tiers/balancer/plan/haproxy.ts";
+import type { Plan, PlannedLoadBalancer } from "../plan.ts";
+import type { HaproxyTimers } from "../../tiers/balancer/plan/timers.ts";
+import type { TrackScript } from "../../tiers/balancer/plan/vrrp.ts";
+import { internalPlanError, checkEachLoadBalancer } from "./report.ts";
 
-const CHECKED_SOURCE_FILE = "core/plan/timers.ts";
+const CHECKED_SOURCE_FILE = "core/tiers/balancer/plan/timers.ts";
 
 /** Any single failure must be detected within this many seconds, which is about as long as a user waits for a page. */
 export const MAX_FAILURE_DETECTION_SECONDS = 10;

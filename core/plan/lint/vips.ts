@@ -1,12 +1,12 @@
-import type { IpFamily } from "../../config/ip";
-import type { Problem } from "../../config/problems";
-import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../../config/spec";
-import { ipRangeContains } from "../addressPairs";
-import { ALL_UNICAST_RANGES, type Plan, type PlannedLoadBalancer } from "../plan";
-import { listServedIpv4Vips } from "../servedVips";
-import type { VrrpInstance } from "../vrrp";
-import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
-import { hasCloud } from "../../base/machineSources";
+import type { IpFamily } from "../../config/ip.ts";
+import type { Problem } from "../../config/problems.ts";
+import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../../config/spec.ts";
+import { ipRangeContains } from "../addressPairs.ts";
+import { ALL_UNICAST_RANGES, type Plan, type PlannedLoadBalancer } from "../plan.ts";
+import { listServedIpv4Vips } from "../../tiers/balancer/plan/servedVips.ts";
+import type { VrrpInstance } from "../../tiers/balancer/plan/vrrp.ts";
+import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report.ts";
+import { hasCloud } from "../../base/machineSources.ts";
 
 interface ExpectedVip {
   /** The stack file key that defines the VIP. */
@@ -98,7 +98,7 @@ function* checkAddressPairs(
 }
 
 function* checkVrrpInstanceAddresses(node: PlannedLoadBalancer, required: ExpectedVip[]): Iterable<Problem> {
-  const file = "core/plan/vrrp.ts";
+  const file = "core/tiers/balancer/plan/vrrp.ts";
   const missing = new Map(required.map((vip) => [vip.address, vip]));
   const seen = new Set<string>();
   for (const { name, virtualAddress, additionalAddresses, excludedAddresses } of node.syncGroup.instances) {

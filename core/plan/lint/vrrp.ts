@@ -1,10 +1,10 @@
-import type { Problem } from "../../config/problems";
-import type { Spec } from "../../config/spec";
-import type { Plan } from "../plan";
-import type { SyncGroup, VrrpInstance } from "../vrrp";
-import { internalPlanError, groupBy, checkEachLoadBalancer } from "./report";
+import type { Problem } from "../../config/problems.ts";
+import type { Spec } from "../../config/spec.ts";
+import type { Plan } from "../plan.ts";
+import type { SyncGroup, VrrpInstance } from "../../tiers/balancer/plan/vrrp.ts";
+import { internalPlanError, groupBy, checkEachLoadBalancer } from "./report.ts";
 
-const CHECKED_SOURCE_FILE = "core/plan/vrrp.ts";
+const CHECKED_SOURCE_FILE = "core/tiers/balancer/plan/vrrp.ts";
 const KEEPALIVED_PROBLEM_LABEL = "(keepalived)";
 
 /** Checks that the load balancers' VRRP instances are compatible, and that they all elect the same master. */

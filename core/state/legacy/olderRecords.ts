@@ -1,8 +1,8 @@
-import { INITIAL_SECRET_VERSIONS } from "../../config/spec";
-import type { LastRollout, ActiveSecretVersions } from "../deployed";
-import { StateIndex, readText, readInput } from "../StateIndex";
-import { type StateResource, type PendingOperation, getUrnName, REMOTE_COMMAND_TYPE } from "../resources";
-import { mapValues } from "../../base/records";
+import { INITIAL_SECRET_VERSIONS } from "../../config/spec.ts";
+import type { LastRollout, ActiveSecretVersions } from "../deployed.ts";
+import { StateIndex, readText, readInput } from "../StateIndex.ts";
+import { type StateResource, type PendingOperation, getUrnName, REMOTE_COMMAND_TYPE } from "../resources.ts";
+import { mapValues } from "../../base/records.ts";
 
 /* Facts that earlier releases stored differently, or not at all. */
 

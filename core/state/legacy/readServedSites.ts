@@ -1,5 +1,5 @@
-import { sortUnique } from "../../base/sortUnique";
-import { HAPROXY_CONFIG_PATH } from "../../base/ownConfig";
+import { sortUnique } from "../../base/sortUnique.ts";
+import { HAPROXY_CONFIG_PATH } from "../../base/ownConfig.ts";
 import {
   describeOwnConfigSite,
   describeProtocol,
@@ -9,14 +9,14 @@ import {
   type ServedRoute,
   type ServedService,
   type ServedSite,
-} from "../../plan/servedSite";
-import type { Deployed } from "../deployed";
-import { fileInBundle } from "../../render/bundle";
-import { ServerConfig } from "../ServerFiles";
+} from "../../tiers/balancer/plan/servedSite.ts";
+import type { Deployed } from "../deployed.ts";
+import { fileInBundle } from "../../push/render/bundle.ts";
+import { ServerConfig } from "../ServerFiles.ts";
 
 /*
  * Releases up to 0.2.0 did not record what they serve, so it is read back from their files. The patterns here describe
- * what those releases rendered, and need not follow later changes to core/render/.
+ * what those releases rendered, and need not follow later changes to core/push/render/.
  */
 
 const INTERNAL_FRONTEND = /^(metrics|database-in|database:readers-in|.*\.in)$/;

@@ -1,6 +1,6 @@
-import { renderSystemdSandbox } from "../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon";
+import { renderSystemdSandbox } from "../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon.ts";
 
 // The HAProxy agent check, through which a server asks all load balancers to drain it before its application stops. An
 // agent that does not answer leaves the server's state unchanged.

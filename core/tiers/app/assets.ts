@@ -1,6 +1,6 @@
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { sortUnique } from "../../base/sortUnique";
-import { type AppOptions, normalizeReleasePath } from "./options";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import { sortUnique } from "../../base/sortUnique.ts";
+import { type AppOptions, normalizeReleasePath } from "./options.ts";
 
 /** Lists the folders whose files stay available across releases; see bridge-assets.py. */
 function listAssetFolders(group: AppOptions): string[] {

@@ -1,4 +1,4 @@
-import { SERVER_SCRIPTS_DIR } from "../../base/file";
+import { SERVER_SCRIPTS_DIR } from "../../base/file.ts";
 
 /** How many requests an application server handles concurrently: `processes` times `threads`. */
 export interface RequestCapacity {

@@ -1,8 +1,8 @@
-import { renderSystemdSandbox } from "../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon";
-import { HAPROXY_AGENT_PORT } from "./agent";
-import { PROXY_UNIT } from "./proxy/proxyFiles";
+import { renderSystemdSandbox } from "../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon.ts";
+import { HAPROXY_AGENT_PORT } from "./agent.ts";
+import { PROXY_UNIT } from "./proxy/proxyFiles.ts";
 
 const UNIT_NAME = "app-catch-up.service";
 const SCRIPT = `${SERVER_SCRIPTS_DIR}/catch-up.sh`;

@@ -1,5 +1,5 @@
-import type { DatabaseCredentials } from "../database/engines";
-import { getStoreDefinition } from "../store/stores";
+import type { DatabaseCredentials } from "../database/engines.ts";
+import { getStoreDefinition } from "../store/stores.ts";
 
 /**
  * Placeholders that connection-urls.sh replaces on the server. The URLs are pushed with the secrets, but a new internal

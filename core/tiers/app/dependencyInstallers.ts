@@ -1,4 +1,4 @@
-import { normalizeReleasePath } from "./options";
+import { normalizeReleasePath } from "./options.ts";
 
 /** The package manager that installs a release's `dependencies`. */
 export interface DependencyInstaller {

@@ -1,5 +1,5 @@
-import type { AppOptions } from "./options";
-import type { GroupFolders } from "./uploadFolders";
+import type { AppOptions } from "./options.ts";
+import type { GroupFolders } from "./uploadFolders.ts";
 
 /** The account that deploy keys log in to; see deploy-account.sh. */
 export const DEPLOY_USER = "ha-deploy";

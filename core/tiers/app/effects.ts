@@ -1,10 +1,10 @@
-import { bootVolumeChangeEffects } from "../../base/bootVolume";
+import { bootVolumeChangeEffects } from "../../base/bootVolume.ts";
 import {
   defineStackKeyEffect,
   IMAGE_CHANGE_EFFECT,
   type StackKeyEffect,
   describeSshSettingChanges,
-} from "../../base/effect";
+} from "../../base/effect.ts";
 
 const BUILD_CHANGE_EFFECT = defineStackKeyEffect(
   "restart",

@@ -1,7 +1,7 @@
-import { quoteSystemdArgument } from "../../base/shell";
-import type { AppOptions } from "./options";
-import { type AppService, type AppServiceSettings, renderExecStartInRelease } from "./runtime";
-import { getAppRuntime } from "./runtimes";
+import { quoteSystemdArgument } from "../../base/shell.ts";
+import type { AppOptions } from "./options.ts";
+import { type AppService, type AppServiceSettings, renderExecStartInRelease } from "./runtime.ts";
+import { getAppRuntime } from "./runtimes.ts";
 
 /** The stack file keys that select how the application starts. A group may set at most one. */
 export const ENTRY_POINT_KEYS = ["wsgi", "asgi", "jar", "command"] as const;

@@ -1,10 +1,10 @@
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { quoteForShell } from "../../base/shell";
-import { findDependencyInstaller } from "./dependencyInstallers";
-import { ENTRY_POINT_KEYS } from "./entryPoint";
-import { hasBuildStep, normalizeReleasePath } from "./options";
-import type { ProxySettings } from "./proxy/proxySettings";
-import { sortUnique } from "../../base/sortUnique";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import { quoteForShell } from "../../base/shell.ts";
+import { findDependencyInstaller } from "./dependencyInstallers.ts";
+import { ENTRY_POINT_KEYS } from "./entryPoint.ts";
+import { hasBuildStep, normalizeReleasePath } from "./options.ts";
+import type { ProxySettings } from "./proxy/proxySettings.ts";
+import { sortUnique } from "../../base/sortUnique.ts";
 
 /** The Debian packages that the group needs in addition to the runtime's. Changing the list restarts the application. */
 export const APP_PACKAGES_FILE = "/etc/ha-cluster/app-packages";

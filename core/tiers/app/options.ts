@@ -7,7 +7,7 @@ import {
   patternStringSchema,
   portSchema,
   text,
-} from "../../base/fields";
+} from "../../base/fields.ts";
 
 const pythonCallableSchema = (example: string) =>
   patternStringSchema(

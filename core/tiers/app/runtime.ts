@@ -1,8 +1,8 @@
-import type { SandboxOverrides } from "../../base/confinement";
-import { type ConfigFile, SERVER_SCRIPTS_DIR } from "../../base/file";
-import type { FieldValidationError } from "../../base/fields";
-import type { RequestCapacity } from "./capacity";
-import type { AppOptions } from "./options";
+import type { SandboxOverrides } from "../../base/confinement.ts";
+import { type ConfigFile, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import type { FieldValidationError } from "../../base/fields.ts";
+import type { RequestCapacity } from "./capacity.ts";
+import type { AppOptions } from "./options.ts";
 
 /** The symlink to the running application release; a deployment switches the link and reloads app.service. */
 export const CURRENT_RELEASE_SYMLINK = "/srv/app/current";

@@ -1,8 +1,8 @@
-import { SERVER_SCRIPTS_DIR } from "../../base/file";
-import { NO_DATABASE } from "../database/users/groupAccounts";
-import { type AppOptions, normalizeReleasePath } from "./options";
-import type { Runtime } from "./runtime";
-import { RUNTIMES } from "./runtimes";
+import { SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import { NO_DATABASE } from "../database/users/groupAccounts.ts";
+import { type AppOptions, normalizeReleasePath } from "./options.ts";
+import type { Runtime } from "./runtime.ts";
+import { RUNTIMES } from "./runtimes.ts";
 
 /** The keys of a group that decide what its shorthand stands for. */
 interface ShorthandGroup extends Pick<AppOptions, "dependencies" | "documentRoot"> {

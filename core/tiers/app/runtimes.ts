@@ -1,10 +1,10 @@
-import type { ConfigFile } from "../../base/file";
-import { container } from "./container/container";
-import { java } from "./java/java";
-import { php } from "./php/php";
-import { python } from "./python/python";
-import { rails } from "./rails/rails";
-import type { Runtime, RuntimeSettings } from "./runtime";
+import type { ConfigFile } from "../../base/file.ts";
+import { container } from "./container/container.ts";
+import { java } from "./java/java.ts";
+import { php } from "./php/php.ts";
+import { python } from "./python/python.ts";
+import { rails } from "./rails/rails.ts";
+import type { Runtime, RuntimeSettings } from "./runtime.ts";
 
 /** The runtimes by their name in the stack file. */
 export const RUNTIMES: Readonly<Record<string, Runtime>> = { container, java, php, python, rails };

@@ -1,5 +1,5 @@
-import { type ConfigFile, file } from "../../base/file";
-import { RUNTIMES, getAppRuntime } from "./runtimes";
+import { type ConfigFile, file } from "../../base/file.ts";
+import { RUNTIMES, getAppRuntime } from "./runtimes.ts";
 
 /** The files of the sample applications, which serve until the first release is deployed. Keyed by path. */
 export type SampleAppFiles = Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { bootVolumeSchema } from "../../base/bootVolume";
+import { bootVolumeSchema } from "../../base/bootVolume.ts";
 import {
   docs,
   fieldDescriptions,
@@ -11,9 +11,9 @@ import {
   text,
   wholeNumber,
   booleanSchema,
-} from "../../base/fields";
-import { buildExistingHostSchemaFields } from "../../base/host";
-import { appOptionsSchema } from "./options";
+} from "../../base/fields.ts";
+import { buildExistingHostSchemaFields } from "../../base/host.ts";
+import { appOptionsSchema } from "./options.ts";
 
 /** The highest number of an IP address block (slot). Even the largest internal network has fewer blocks. */
 const MAX_ADDRESS_SLOTS = 2200;

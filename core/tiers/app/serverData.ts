@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { quoteForShell } from "../../base/shell";
-import { WRITABLE_FOLDERS_FILE } from "./optionFiles";
+import { quoteForShell } from "../../base/shell.ts";
+import { WRITABLE_FOLDERS_FILE } from "./optionFiles.ts";
 
 /** The standard input of {@link LIST_DATA_COMMAND}, because the server's own scripts may be older. */
-export const LIST_DATA_SCRIPT_PATH = join(__dirname, "node", "app-data.py");
+export const LIST_DATA_SCRIPT_PATH = join(import.meta.dirname, "server/app-data.py");
 
 /**
  * Prints a few files that the application has written and that only this server has. The originals of shared folders

@@ -1,5 +1,5 @@
-import { type ConfigFile, file } from "../../base/file";
-import type { AppOptions } from "./options";
+import { type ConfigFile, file } from "../../base/file.ts";
+import type { AppOptions } from "./options.ts";
 
 const MSMTP_CONFIG = "/etc/app/msmtprc";
 const SUBMISSION_PORT = 587;

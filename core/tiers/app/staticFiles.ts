@@ -1,5 +1,5 @@
-import { sortUnique } from "../../base/sortUnique";
-import { type AppOptions, normalizeReleasePath } from "./options";
+import { sortUnique } from "../../base/sortUnique.ts";
+import { type AppOptions, normalizeReleasePath } from "./options.ts";
 
 export function servesStaticFiles(options: { static?: object | undefined }): boolean {
   return Object.keys(options.static ?? {}).length > 0;

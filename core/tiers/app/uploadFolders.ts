@@ -1,4 +1,4 @@
-import { type AppOptions, normalizeReleasePath } from "./options";
+import { type AppOptions, normalizeReleasePath } from "./options.ts";
 
 /** Where frameworks keep uploads, next to a file that identifies them. */
 const FRAMEWORKS: { name: string; marker: string; folder: string; isOptional?: true }[] = [

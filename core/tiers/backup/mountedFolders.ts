@@ -1,4 +1,4 @@
-import { type ConfigFile, file } from "../../base/file";
+import { type ConfigFile, file } from "../../base/file.ts";
 
 /** Lists the NFS exports and their shared folders. A restore empties these folders, but never deletes them. */
 export function renderMountedFoldersFile(

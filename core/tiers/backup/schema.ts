@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect";
+import type { StackKeyEffect } from "../../base/effect.ts";
 import {
   docs,
   fieldDescriptions,
@@ -10,7 +10,7 @@ import {
   text,
   wholeNumber,
   booleanSchema,
-} from "../../base/fields";
+} from "../../base/fields.ts";
 
 export const DEFAULT_KEEP_DAYS = 30;
 

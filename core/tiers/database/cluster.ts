@@ -1,6 +1,6 @@
-import type { Backup } from "../backup/backup";
-import type { ServerSettings } from "./serverSettings";
-import type { DatabaseAccess } from "./users/users";
+import type { Backup } from "../backup/backup.ts";
+import type { ServerSettings } from "./serverSettings.ts";
+import type { DatabaseAccess } from "./users/users.ts";
 
 /** 24 days, just below HAProxy's longest timeout of 2³¹ ms. */
 export const MAX_DATABASE_IDLE_SECONDS = 24 * 86_400;

@@ -1,13 +1,13 @@
 import type { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect";
-import type { ConfigFile } from "../../base/file";
-import type { Daemon } from "../daemon";
-import type { DebianLimit } from "../debianLimit";
-import type { DebianUpgrade } from "../debianUpgrade";
-import type { FailoverGuarantee } from "../failover";
-import type { DatabaseCluster, DatabaseNode } from "./cluster";
-import type { DumpFormat } from "./dump";
-import type { ServerSettingRule, ServerSettings } from "./serverSettings";
+import type { StackKeyEffect } from "../../base/effect.ts";
+import type { ConfigFile } from "../../base/file.ts";
+import type { Daemon } from "../daemon.ts";
+import type { DebianLimit } from "../debianLimit.ts";
+import type { DebianUpgrade } from "../debianUpgrade.ts";
+import type { FailoverGuarantee } from "../failover.ts";
+import type { DatabaseCluster, DatabaseNode } from "./cluster.ts";
+import type { DumpFormat } from "./dump.ts";
+import type { ServerSettingRule, ServerSettings } from "./serverSettings.ts";
 
 /**
  * A database engine. Each has a subfolder with this definition, the scripts installed on its servers (`node/`,

@@ -1,7 +1,7 @@
-import type { DatabaseCluster } from "./cluster";
-import type { DatabaseEngine } from "./engine";
-import { galera } from "./galera/galera";
-import { postgresql } from "./postgresql/postgresql";
+import type { DatabaseCluster } from "./cluster.ts";
+import type { DatabaseEngine } from "./engine.ts";
+import { galera } from "./galera/galera.ts";
+import { postgresql } from "./postgresql/postgresql.ts";
 
 /** The supported database engines, keyed by their name in the stack file. */
 export const DATABASE_ENGINES: Readonly<Record<string, DatabaseEngine>> = { galera, postgresql };

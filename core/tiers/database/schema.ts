@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { bootVolumeSchema } from "../../base/bootVolume";
-import type { StackKeyEffect } from "../../base/effect";
-import { docs, fieldDescriptions, flavorSchema, imageSchema, portSchema, text, wholeNumber } from "../../base/fields";
-import { MAX_DATABASE_IDLE_SECONDS } from "./cluster";
-import { DATABASE_ENGINES } from "./engines";
-import { serverSettingsSchema } from "./serverSettings";
-import { DATABASE_ACCESS_SCHEMA_FIELDS } from "./users/schema";
+import { bootVolumeSchema } from "../../base/bootVolume.ts";
+import type { StackKeyEffect } from "../../base/effect.ts";
+import { docs, fieldDescriptions, flavorSchema, imageSchema, portSchema, text, wholeNumber } from "../../base/fields.ts";
+import { MAX_DATABASE_IDLE_SECONDS } from "./cluster.ts";
+import { DATABASE_ENGINES } from "./engines.ts";
+import { serverSettingsSchema } from "./serverSettings.ts";
+import { DATABASE_ACCESS_SCHEMA_FIELDS } from "./users/schema.ts";
 
 const ENGINE_SPECIFIC_SETTINGS = Object.values(DATABASE_ENGINES).flatMap(({ settingDefinitions: keys }) =>
   Object.entries(keys),

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { docs, fieldDescriptions, type FieldValidationError } from "../../base/fields";
+import { docs, fieldDescriptions, type FieldValidationError } from "../../base/fields.ts";
 
 /** The value of `database.settings`: options of the database server, by the names in the vendor's manual. */
 export type ServerSettings = Record<string, string | number | boolean>;

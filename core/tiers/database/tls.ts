@@ -1,7 +1,7 @@
-import { docs, patternStringSchema } from "../../base/fields";
-import { file } from "../../base/file";
-import type { DatabaseCluster } from "./cluster";
-import type { EngineSettingDefinition } from "./engine";
+import { docs, patternStringSchema } from "../../base/fields.ts";
+import { file } from "../../base/file.ts";
+import type { DatabaseCluster } from "./cluster.ts";
+import type { EngineSettingDefinition } from "./engine.ts";
 
 /**
  * The values of `database.tls`, which concerns clients: the nodes always use mutual TLS among themselves. Each

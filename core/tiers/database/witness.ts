@@ -1,7 +1,7 @@
-import { type ConfigFile, file } from "../../base/file";
-import type { Daemon } from "../daemon";
-import { type DatabaseCluster, renderClusterMemberSettings, WITNESS_SETTINGS_FILE } from "./cluster";
-import { getDatabaseEngine } from "./engines";
+import { type ConfigFile, file } from "../../base/file.ts";
+import type { Daemon } from "../daemon.ts";
+import { type DatabaseCluster, renderClusterMemberSettings, WITNESS_SETTINGS_FILE } from "./cluster.ts";
+import { getDatabaseEngine } from "./engines.ts";
 
 /** Renders the settings file and systemd unit of the database's quorum witness. See docs/witness.md. */
 export function renderWitnessFiles(cluster: DatabaseCluster): ConfigFile[] {

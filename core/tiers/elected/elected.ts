@@ -1,6 +1,6 @@
-import { renderSystemdSandbox } from "../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon";
+import { renderSystemdSandbox } from "../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon.ts";
 
 /*
  * An elected writer keeps its role for as long as its peers can reach it, even if no client can. Each server therefore

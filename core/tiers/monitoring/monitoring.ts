@@ -1,4 +1,4 @@
-import type { ReceiverName } from "./receivers";
+import type { ReceiverName } from "./receivers.ts";
 
 /** The folder of the monitoring configuration. The daemons could not read it in /etc/ha-cluster, which is private. */
 export const MONITORING_DIR = "/etc/prometheus/ha-cluster";

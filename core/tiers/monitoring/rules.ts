@@ -1,5 +1,5 @@
-import { CHECK_INTERVAL, HEARTBEAT_ALERT, OUTAGE_CHECK_INTERVAL, SCRAPE_JOBS as JOBS } from "./monitoring";
-import { INTEGRATIONS, type ReceiverName } from "./receivers";
+import { CHECK_INTERVAL, HEARTBEAT_ALERT, OUTAGE_CHECK_INTERVAL, SCRAPE_JOBS as JOBS } from "./monitoring.ts";
+import { INTEGRATIONS, type ReceiverName } from "./receivers.ts";
 
 /*
  * Every expression keeps the `customer` label, so that one Prometheus can watch many clusters, and drops the labels of

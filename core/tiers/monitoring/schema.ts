@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { defineStackKeyEffect, type StackKeyEffect } from "../../base/effect";
+import { defineStackKeyEffect, type StackKeyEffect } from "../../base/effect.ts";
 import {
   booleanSchema,
   docs,
@@ -8,8 +8,8 @@ import {
   portSchema,
   secret,
   text,
-} from "../../base/fields";
-import { RECEIVER_NAMES } from "./receivers";
+} from "../../base/fields.ts";
+import { RECEIVER_NAMES } from "./receivers.ts";
 
 // Alertmanager treats addresses as templates, so they must not contain braces.
 const addressSchema = (example: string) =>

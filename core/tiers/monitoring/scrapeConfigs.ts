@@ -5,7 +5,7 @@ import {
   formatNodeMetricsPath,
   MONITORING_PORTS as PORTS,
   SCRAPE_JOBS,
-} from "./monitoring";
+} from "./monitoring.ts";
 
 export interface MonitoredServer {
   hostname: string;

@@ -1,7 +1,7 @@
-import { renderSystemdSandbox } from "../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file";
-import { ALERTMANAGER_CONFIG_FILE } from "./alertmanager";
-import { MONITORING_DIR, MONITORING_PORTS as PORTS, PROMETHEUS_CONFIG_FILE } from "./monitoring";
+import { renderSystemdSandbox } from "../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
+import { ALERTMANAGER_CONFIG_FILE } from "./alertmanager.ts";
+import { MONITORING_DIR, MONITORING_PORTS as PORTS, PROMETHEUS_CONFIG_FILE } from "./monitoring.ts";
 
 /*
  * The units replace Debian's under the same names. A package update therefore restarts them, and Debian's defaults,

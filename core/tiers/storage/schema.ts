@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { bootVolumeChangeEffects, bootVolumeSchema } from "../../base/bootVolume";
-import { defineStackKeyEffect, IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect";
+import { bootVolumeChangeEffects, bootVolumeSchema } from "../../base/bootVolume.ts";
+import { defineStackKeyEffect, IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect.ts";
 import {
   booleanSchema,
   docs,
@@ -11,7 +11,7 @@ import {
   perDatacenterSchema,
   text,
   wholeNumber,
-} from "../../base/fields";
+} from "../../base/fields.ts";
 
 const MAX_SIZE_GIB = 16384;
 

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import type { BootVolume } from "../../base/bootVolume";
-import type { DebianLimit } from "../debianLimit";
+import type { BootVolume } from "../../base/bootVolume.ts";
+import type { DebianLimit } from "../debianLimit.ts";
 
 /* Names, paths and ports of the shared storage tier. The scripts in node/ use the same values. */
 

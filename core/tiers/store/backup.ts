@@ -1,5 +1,5 @@
-import type { StackKeyEffect } from "../../base/effect";
-import { docs, booleanSchema } from "../../base/fields";
+import type { StackKeyEffect } from "../../base/effect.ts";
+import { docs, booleanSchema } from "../../base/fields.ts";
 
 /** The `backup` setting of a data store that has a `backup-NAME.sh` script; see backup-store.sh. */
 export const STORE_BACKUP_SCHEMA_FIELDS = {

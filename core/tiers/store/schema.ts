@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { bootVolumeChangeEffects, bootVolumeSchema } from "../../base/bootVolume";
-import { IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect";
-import { docs, fieldDescriptions, flavorSchema, imageSchema } from "../../base/fields";
-import type { Store } from "./store";
-import { STORES } from "./stores";
+import { bootVolumeChangeEffects, bootVolumeSchema } from "../../base/bootVolume.ts";
+import { IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect.ts";
+import { docs, fieldDescriptions, flavorSchema, imageSchema } from "../../base/fields.ts";
+import type { Store } from "./store.ts";
+import { STORES } from "./stores.ts";
 
 const buildStoreSchema = ({ title, settingSchemas: keys, flavorNote, supportedDebianUpgrade }: Store) =>
   z

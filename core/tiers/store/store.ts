@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import type { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect";
-import type { ConfigFile } from "../../base/file";
-import type { Daemon } from "../daemon";
-import type { DebianLimit } from "../debianLimit";
-import type { DebianUpgrade } from "../debianUpgrade";
-import type { FailoverGuarantee } from "../failover";
-import type { VendorRepository } from "./vendor";
+import type { StackKeyEffect } from "../../base/effect.ts";
+import type { ConfigFile } from "../../base/file.ts";
+import type { Daemon } from "../daemon.ts";
+import type { DebianLimit } from "../debianLimit.ts";
+import type { DebianUpgrade } from "../debianUpgrade.ts";
+import type { FailoverGuarantee } from "../failover.ts";
+import type { VendorRepository } from "./vendor.ts";
 
 /**
  * A data service for applications, with one server in each datacenter, reached at the internal VIP. Each store has a

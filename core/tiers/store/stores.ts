@@ -1,7 +1,7 @@
-import { elasticsearch } from "./elasticsearch/elasticsearch";
-import { mongodb } from "./mongodb/mongodb";
-import { redis } from "./redis/redis";
-import type { Store } from "./store";
+import { elasticsearch } from "./elasticsearch/elasticsearch.ts";
+import { mongodb } from "./mongodb/mongodb.ts";
+import { redis } from "./redis/redis.ts";
+import type { Store } from "./store.ts";
 
 /** The stores by their name in the stack file and in server ids. A name must consist of lowercase letters. */
 export const STORES: Readonly<Record<string, Store>> = { elasticsearch, mongodb, redis };

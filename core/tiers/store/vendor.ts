@@ -1,7 +1,7 @@
 import type { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect";
-import { docs, patternStringSchema } from "../../base/fields";
-import { type ConfigFile, file, PINNED_PACKAGES_PATH } from "../../base/file";
+import type { StackKeyEffect } from "../../base/effect.ts";
+import { docs, patternStringSchema } from "../../base/fields.ts";
+import { type ConfigFile, file, PINNED_PACKAGES_PATH } from "../../base/file.ts";
 
 /** The vendor's apt repository, for a store that Debian does not package. */
 export interface VendorRepository {

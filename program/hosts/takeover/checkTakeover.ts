@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
-import type { Plan } from "../../../core/plan/plan";
-import { findLostHaproxyRules } from "./compareHaproxy";
-import { findLostKeepalivedRules } from "./compareKeepalived";
-import type { HostConfig, DroppedConfigRule } from "./hostConfig";
-import { redactDirective } from "./redactDirective";
-import { findRulesMissingFromOwnConfig } from "./compareOwnConfig";
-import { HAPROXY_CONFIG_PATH } from "../../../core/base/ownConfig";
+import type { Plan } from "../../../core/plan/plan.ts";
+import { findLostHaproxyRules } from "./compareHaproxy.ts";
+import { findLostKeepalivedRules } from "./compareKeepalived.ts";
+import type { HostConfig, DroppedConfigRule } from "./hostConfig.ts";
+import { redactDirective } from "./redactDirective.ts";
+import { findRulesMissingFromOwnConfig } from "./compareOwnConfig.ts";
+import { HAPROXY_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
 
 export interface TakeoverHost {
   name: string;

@@ -1,4 +1,4 @@
-import { formatEndpoint, formatIp, parseIp } from "../../../core/config/ip";
+import { formatEndpoint, formatIp, parseIp } from "../../../core/config/ip.ts";
 import {
   type Backend,
   type Bind,
@@ -6,9 +6,9 @@ import {
   type HaproxyPlan,
   type RoutingRule,
   findRoutingRule,
-} from "../../../core/plan/haproxy";
-import { renderHaproxy } from "../../../core/render/haproxy";
-import type { HostConfig, DroppedConfigRule } from "./hostConfig";
+} from "../../../core/tiers/balancer/plan/haproxy.ts";
+import { renderHaproxy } from "../../../core/tiers/balancer/render/haproxy.ts";
+import type { HostConfig, DroppedConfigRule } from "./hostConfig.ts";
 import {
   effectiveDirectives,
   type HaproxyDirective,
@@ -16,9 +16,9 @@ import {
   parseHaproxy,
   PROXY_SECTION_KINDS,
   findDirectiveValue,
-} from "../../../core/base/parseHaproxy";
-import { splitConfigLines } from "../../../core/base/configLine";
-import { renderServerOptions } from "../../../core/render/backendOptions";
+} from "../../../core/tiers/balancer/parseHaproxy.ts";
+import { splitConfigLines } from "../../../core/base/configLine.ts";
+import { renderServerOptions } from "../../../core/tiers/balancer/render/backendOptions.ts";
 
 /**
  * HAProxy directives that are safe to drop, because the generated configuration has its own process, logging and tuning

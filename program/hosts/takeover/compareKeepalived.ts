@@ -1,9 +1,9 @@
-import { formatIp, parseIp } from "../../../core/config/ip";
-import type { SyncGroup, VrrpInstance } from "../../../core/plan/vrrp";
-import { renderKeepalived } from "../../../core/render/keepalived";
-import type { DroppedConfigRule } from "./hostConfig";
-import { type KeepalivedStatement, parseKeepalived } from "../../../core/base/parseKeepalived";
-import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine";
+import { formatIp, parseIp } from "../../../core/config/ip.ts";
+import type { SyncGroup, VrrpInstance } from "../../../core/tiers/balancer/plan/vrrp.ts";
+import { renderKeepalived } from "../../../core/tiers/balancer/render/keepalived.ts";
+import type { DroppedConfigRule } from "./hostConfig.ts";
+import { type KeepalivedStatement, parseKeepalived } from "../../../core/tiers/balancer/parseKeepalived.ts";
+import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine.ts";
 
 /**
  * keepalived statements that are safe to drop, because the generated configuration has its own names, priorities and

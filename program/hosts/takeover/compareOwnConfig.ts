@@ -1,10 +1,10 @@
-import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine";
-import { HAPROXY_CONFIG_PATH, insertSecrets, KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig";
-import { parseHaproxy } from "../../../core/base/parseHaproxy";
-import { groupBy } from "../../../core/plan/lint/report";
-import type { OwnConfigPlan } from "../../../core/plan/ownConfig/planOwnConfig";
-import { renderOwnConfigFiles } from "../../../core/render/ownConfig";
-import type { DroppedConfigRule, HostConfig } from "./hostConfig";
+import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine.ts";
+import { HAPROXY_CONFIG_PATH, insertSecrets, KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
+import { parseHaproxy } from "../../../core/tiers/balancer/parseHaproxy.ts";
+import { groupBy } from "../../../core/plan/lint/report.ts";
+import type { OwnConfigPlan } from "../../../core/hosts/plan/ownConfig/planOwnConfig.ts";
+import { renderOwnConfigFiles } from "../../../core/hosts/render/ownConfig.ts";
+import type { DroppedConfigRule, HostConfig } from "./hostConfig.ts";
 
 /** Lists the directives on a host that the files in `ownConfig.folder` lack, such as an edit made after `init`. */
 export function findRulesMissingFromOwnConfig(

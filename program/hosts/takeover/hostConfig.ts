@@ -1,17 +1,10 @@
 import { join } from "node:path";
-import { readScript } from "../../../core/scripts/readNodeFiles";
-import type { SshClient } from "../../../clients/ssh/sshClient";
-import type { ConfigLine } from "../../../core/base/configLine";
+import { readScript } from "../../../core/push/readNodeFiles.ts";
+import type { SshClient } from "../../../clients/ssh/sshClient.ts";
+import type { ConfigLine } from "../../../core/base/configLine.ts";
 
 const READ_CONFIG_SCRIPT_PATH = join(
-  __dirname,
-  "..",
-  "..",
-  "..",
-  "core",
-  "scripts",
-  "preflight",
-  "load-balancer-config.sh",
+  import.meta.dirname, "../../../core/hosts/on-demand/load-balancer-config.sh",
 );
 
 /**
@@ -42,7 +35,7 @@ export async function readHostConfig(fleet: SshClient, host: string): Promise<Ho
   return config ?? { error: stderr.trim() || `the host's configuration dump is incomplete (exit code ${code})` };
 }
 
-/** Parses the output of core/scripts/preflight/load-balancer-config.sh. Returns undefined if it is truncated. */
+/** Parses the output of core/hosts/on-demand/load-balancer-config.sh. Returns undefined if it is truncated. */
 export function parseHostConfig(output: string): HostConfig | undefined {
   const records = output.split("\n").map((record) => record.split("\t"));
   const ofKind = (kind: string): string[][] => records.filter(([first]) => first === kind);

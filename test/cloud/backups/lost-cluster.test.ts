@@ -3,16 +3,16 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { exec } from "../../../clients/exec";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { buildPulumiEnvironment } from "../../../clients/pulumi/stack";
-import { requestFromClient } from "../../../harness/http";
-import { installPackage, packTarball } from "../../daemons/pulumi/install";
-import { temporaryFolder } from "../../support/folder";
-import { createBackupHost } from "../harness/backupHost";
-import { removeLeftovers } from "../harness/leftovers";
-import { cluster, lab, stackFile } from "../harness/support";
+import { exec } from "../../../clients/exec.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import { installPackage, packTarball } from "../../daemons/pulumi/install.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { createBackupHost } from "../harness/backupHost.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { cluster, lab, stackFile } from "../harness/support.ts";
 
 /** The runbook's code blocks, for the stack `test` instead of `acme`. */
 const RUNBOOK = [

@@ -4,20 +4,20 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
-import { execOrThrow } from "../../../clients/exec";
-import { buildLabClientCommand } from "../../../clients/lab/lab";
-import { ROOT } from "../../../clients/lab/paths";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { encryptStackSecret } from "../../../harness/certificate";
-import { requestFromClient } from "../../../harness/http";
-import type { StackFile } from "../../../harness/stackFile";
-import { buildImage, findImage } from "../../machines/harness/image";
-import { temporaryFolder } from "../../support/folder";
-import { buildAptArchive, installOnHostUnless } from "../examples/downloads";
-import { startPackageMirror } from "../examples/packageMirror";
-import { createBackupHost } from "../harness/backupHost";
-import { removeLeftovers } from "../harness/leftovers";
-import { CLIENT, cluster, lab, openTestStack } from "../harness/support";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { encryptStackSecret } from "../../../dev/harness/certificate.ts";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { buildImage, findImage } from "../../machines/harness/image.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { buildAptArchive, installOnHostUnless } from "../examples/downloads.ts";
+import { startPackageMirror } from "../examples/packageMirror.ts";
+import { createBackupHost } from "../harness/backupHost.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { CLIENT, cluster, lab, openTestStack } from "../harness/support.ts";
 
 const IMAGE = "debian-13-bare";
 const MIRROR = "mirror.example.com";
@@ -27,7 +27,7 @@ const MISSING_PROGRAM =
 /** Serves every package that the lab's other images have preinstalled, under a name that only the lab's DNS knows. */
 async function startMirrorAndDns(): Promise<() => void> {
   await buildImage(IMAGE);
-  const packages = readFileSync(join(ROOT, "lab/image/packages.txt"), "utf8").match(/^[^#\s]+/gm)!;
+  const packages = readFileSync(join(ROOT, "dev/lab/image/packages.txt"), "utf8").match(/^[^#\s]+/gm)!;
   const mirror = await startPackageMirror(await buildAptArchive(packages, findImage(IMAGE)), MIRROR);
   await execOrThrow("bash", ["-c", installOnHostUnless("command -v dnsmasq", "dnsmasq-base")]);
   const options = `--no-daemon --conf-file=/dev/null --no-resolv --no-hosts --address=/#/ --bind-interfaces

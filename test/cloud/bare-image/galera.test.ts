@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { buildLabClientCommand } from "../../../clients/lab/lab";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import { RecordingReceivers } from "../../support/alertReceivers";
-import { drillWriter } from "../harness/runDrill";
-import { CLIENT, cluster, lab, runCliOrFail, stackFile } from "../harness/support";
-import { Verifier } from "../harness/verifier";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { buildBareCluster, findMissingPrograms, prepareBareCluster, requestRow } from "./bareCluster";
+import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { RecordingReceivers } from "../../support/alertReceivers.ts";
+import { drillWriter } from "../harness/runDrill.ts";
+import { CLIENT, cluster, lab, runCliOrFail, stackFile } from "../harness/support.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { buildBareCluster, findMissingPrograms, prepareBareCluster, requestRow } from "./bareCluster.ts";
 
 const REDIS_SERVERS = ["dc1", "dc2", "dc3"].map((datacenter) => `test-redis-${datacenter}`);
 const SERVERS = [...cluster.loadBalancers, ...cluster.databases, ...REDIS_SERVERS, ...cluster.appServers];

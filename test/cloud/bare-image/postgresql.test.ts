@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { requestFromClient, type SampleAppResponse } from "../../../harness/http";
-import { formatUtc } from "../../../operations/backup/list";
-import { waitForNextSecond } from "../../support/nextSecond";
-import { testWriterDatacenterOutage } from "../harness/application";
-import { snapshotServers } from "../harness/deployedResources";
-import { cluster, lab, runCliOrFail, stackFile, VIPS } from "../harness/support";
-import { buildBareCluster, findMissingPrograms, prepareBareCluster, requestRow } from "./bareCluster";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { requestFromClient, type SampleAppResponse } from "../../../dev/harness/http.ts";
+import { formatUtc } from "../../../commands/backup/list.ts";
+import { waitForNextSecond } from "../../support/nextSecond.ts";
+import { testWriterDatacenterOutage } from "../harness/application.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, lab, runCliOrFail, stackFile, VIPS } from "../harness/support.ts";
+import { buildBareCluster, findMissingPrograms, prepareBareCluster, requestRow } from "./bareCluster.ts";
 
 const PORTS = { app: 80, rails: 8001, java: 8002 };
 

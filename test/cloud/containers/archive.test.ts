@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import { findImage } from "../../machines/harness/image";
-import { buildImageArchive } from "../../support/container-images/buildImages";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { removeLeftovers } from "../harness/leftovers";
-import { cluster, lab, openTestStack, STACK_NAME, stackFile } from "../harness/support";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import { findImage } from "../../machines/harness/image.ts";
+import { buildImageArchive } from "../../support/container-images/buildImages.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { cluster, lab, openTestStack, STACK_NAME, stackFile } from "../harness/support.ts";
 
 const folder = temporaryFolder();
 // A group cannot change its runtime.

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { StackFile } from "../../../harness/stackFile";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { countLostWrites } from "../../support/monitors/writes";
-import { appShellIn } from "../harness/application";
-import { removeLeftovers } from "../harness/leftovers";
-import { cluster, lab, openTestStack, runCli, runCliOrFail, stackFile } from "../harness/support";
-import { Verifier } from "../harness/verifier";
-import { checkOutRelease } from "../upgrades/checkOutRelease";
-import { patchDatabases, prepareBackups } from "../upgrades/testUpgradeFrom";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { appShellIn } from "../harness/application.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { cluster, lab, openTestStack, runCli, runCliOrFail, stackFile } from "../harness/support.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { checkOutRelease } from "../upgrades/checkOutRelease.ts";
+import { patchDatabases, prepareBackups } from "../upgrades/testUpgradeFrom.ts";
 
 const RELEASE = "a8e81376";
 const REDIS_SERVERS = ["redis-dc1", "redis-dc2", "redis-dc3"];

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import { removeLeftovers } from "../harness/leftovers";
-import { cluster, lab, openTestStack, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { Verifier } from "../harness/verifier";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { cluster, lab, openTestStack, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 describe("moving a cluster to Debian 13", () => {
   const folder = temporaryFolder();

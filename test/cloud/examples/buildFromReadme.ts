@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../../clients/lab/paths";
-import { findImage } from "../../machines/harness/image";
-import { buildCachedFolder, EXAMPLES_RELEASE, useAptOfImage } from "./downloads";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { findImage } from "../../machines/harness/image.ts";
+import { buildCachedFolder, EXAMPLES_RELEASE, useAptOfImage } from "./downloads.ts";
 
 /**
  * Runs the commands with which a section of docs/examples/README.md extracts an application from Debian's packages.

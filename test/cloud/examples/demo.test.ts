@@ -3,10 +3,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { after, describe, test } from "node:test";
-import { Lab } from "../../../clients/lab/lab";
-import { ROOT, getLabStackStateFolder } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { findEnginePid } from "../harness/engine";
+import { Lab } from "../../../clients/lab/lab.ts";
+import { ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { findEnginePid } from "../harness/engine.ts";
 
 const CTRL_C = "\x03";
 

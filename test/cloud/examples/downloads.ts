@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { findImage } from "../../machines/harness/image";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { findImage } from "../../machines/harness/image.ts";
 
 /** The release that the examples are written for. */
 export const EXAMPLES_RELEASE = "debian-13";

@@ -1,16 +1,16 @@
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { findImage } from "../../machines/harness/image";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { findImage } from "../../machines/harness/image.ts";
 import {
   buildAptArchive,
   buildCachedFolder,
   buildWheelIndex,
   EXAMPLES_RELEASE,
   installOnHostUnless,
-} from "./downloads";
-import { buildFromReadme } from "./buildFromReadme";
-import { EXAMPLES } from "./exampleStack";
+} from "./downloads.ts";
+import { buildFromReadme } from "./buildFromReadme.ts";
+import { EXAMPLES } from "./exampleStack.ts";
 
 /** The examples' `packages`, and those that ha-cluster adds for `dependencies`, `asgi` and `static`. */
 const PACKAGES = [
@@ -18,7 +18,7 @@ const PACKAGES = [
   ...["python3-venv", "python3-uvicorn", "nginx"],
 ];
 
-const WAGTAIL_WHEELS = join(__dirname, "wagtail-wheels.txt");
+const WAGTAIL_WHEELS = join(import.meta.dirname, "wagtail-wheels.txt");
 
 export function buildPythonIndex(): Promise<string> {
   return buildWheelIndex([WAGTAIL_WHEELS, join(EXAMPLES, "fastapi", "requirements.txt")]);

@@ -2,13 +2,13 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parse, type YAMLMap } from "yaml";
-import { ROOT } from "../../../clients/lab/paths";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { LabCluster } from "../../../harness/cluster";
-import type { StackFile } from "../../../harness/stackFile";
-import { cluster, openTestStack, STACK_NAME, stackFile, VIPS } from "../harness/support";
-import { EXAMPLES_RELEASE } from "./downloads";
-import { WITH_WITNESS } from "../../support/specs";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { cluster, openTestStack, STACK_NAME, stackFile, VIPS } from "../harness/support.ts";
+import { EXAMPLES_RELEASE } from "./downloads.ts";
+import { WITH_WITNESS } from "../../support/specs.ts";
 
 export const EXAMPLES = join(ROOT, "docs", "examples");
 

@@ -4,18 +4,18 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Agent, type MessageEvent, WebSocket } from "undici";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { removeLeftovers } from "../harness/leftovers";
-import { lab, runCli, runCliOrFail } from "../harness/support";
-import { Verifier } from "../harness/verifier";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { temporaryFolder } from "../../support/folder";
-import { CERTIFICATE } from "../../support/specs";
-import { Browser, HOST } from "./browser";
-import { addReleaseMarkers, downloadDependencies, prepareReleases } from "./exampleReleases";
-import { exampleCluster, exampleStackFile, openExampleStack } from "./exampleStack";
-import { getMirrorUrl, startPackageMirror } from "./packageMirror";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { lab, runCli, runCliOrFail } from "../harness/support.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { CERTIFICATE } from "../../support/specs.ts";
+import { Browser, HOST } from "./browser.ts";
+import { addReleaseMarkers, downloadDependencies, prepareReleases } from "./exampleReleases.ts";
+import { exampleCluster, exampleStackFile, openExampleStack } from "./exampleStack.ts";
+import { getMirrorUrl, startPackageMirror } from "./packageMirror.ts";
 
 /** The examples share one cluster, with a VIP each. `recordPath` is the page that shows the test's database record. */
 const GROUPS = {

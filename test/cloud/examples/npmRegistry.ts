@@ -1,4 +1,4 @@
-import { buildCachedFolder } from "./downloads";
+import { buildCachedFolder } from "./downloads.ts";
 
 /**
  * Returns a folder with a package.json's dependencies, which is an npm registry when a web server has it at `url`. The

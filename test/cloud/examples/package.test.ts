@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, test } from "node:test";
-import { LabCluster } from "../../../harness/cluster";
-import { execOrThrow } from "../../../clients/exec";
-import { LAB_PASSPHRASE } from "../../../clients/lab/paths";
-import { Stack } from "../../../clients/pulumi/stack";
-import type { ClusterStatus } from "../../../operations/status/status";
-import { Tenant, TENANT_VIP, tenantStackFile } from "../harness/tenant";
-import { CLIENT, INTERNAL_VIP } from "../harness/support";
-import { findGitUrl, installPackage, runInstalled } from "../../daemons/pulumi/install";
-import { temporaryFolder } from "../../support/folder";
-import { CERTIFICATE } from "../../support/specs";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { LAB_PASSPHRASE } from "../../../clients/lab/paths.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import type { ClusterStatus } from "../../../commands/status/status.ts";
+import { Tenant, TENANT_VIP, tenantStackFile } from "../harness/tenant.ts";
+import { CLIENT, INTERNAL_VIP } from "../harness/support.ts";
+import { findGitUrl, installPackage, runInstalled } from "../../daemons/pulumi/install.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { CERTIFICATE } from "../../support/specs.ts";
 
 const NAME = "packaged";
 

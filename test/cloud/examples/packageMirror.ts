@@ -1,12 +1,12 @@
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { buildLabClientCommand } from "../../../clients/lab/lab";
-import { LAB_VENDOR_DATA } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { CLIENT, lab } from "../harness/support";
-import type { Machine } from "../../machines/harness/machine";
-import { DOWNLOADS } from "./downloads";
+import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { LAB_VENDOR_DATA } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { CLIENT, lab } from "../harness/support.ts";
+import type { Machine } from "../../machines/harness/machine.ts";
+import { DOWNLOADS } from "./downloads.ts";
 
 const PORT = 8010;
 

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { buildFromReadme } from "./buildFromReadme";
+import { buildFromReadme } from "./buildFromReadme.ts";
 
 /** Returns the Roundcube release that the commands in docs/examples/README.md prepare. */
 export async function buildRoundcube(): Promise<string> {

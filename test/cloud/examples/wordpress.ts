@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { findImage } from "../../machines/harness/image";
-import { Site } from "../../machines/harness/site";
-import { Browser, HOST } from "./browser";
-import { buildCachedFolder, EXAMPLES_RELEASE, useAptOfImage } from "./downloads";
-import { EXAMPLES } from "./exampleStack";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { findImage } from "../../machines/harness/image.ts";
+import { Site } from "../../machines/harness/site.ts";
+import { Browser, HOST } from "./browser.ts";
+import { buildCachedFolder, EXAMPLES_RELEASE, useAptOfImage } from "./downloads.ts";
+import { EXAMPLES } from "./exampleStack.ts";
 
 export const ADMIN = { name: "editor", password: "a password for the lab" };
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { CERTIFICATE, PRIVATE_KEY } from "../harness/existing/hosts";
-import { lab, VIPS } from "../harness/support";
+import { CERTIFICATE, PRIVATE_KEY } from "../harness/existing/hosts.ts";
+import { lab, VIPS } from "../harness/support.ts";
 
 /*
  * A hand-built pair of load balancers. The first host is the master of a sync group, whose internal instance comes

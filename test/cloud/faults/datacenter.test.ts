@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { appShellIn, testWriterDatacenterOutage, withDatacenterOutage } from "../harness/application";
-import { cluster, lab, openTestStack, stackFile } from "../harness/support";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { until } from "../../../clients/poll.ts";
+import { appShellIn, testWriterDatacenterOutage, withDatacenterOutage } from "../harness/application.ts";
+import { cluster, lab, openTestStack, stackFile } from "../harness/support.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const folder = temporaryFolder();
 const opened = () => openTestStack(stackFile(), folder.path);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, test } from "node:test";
-import { runDrill, drillWriter } from "../harness/runDrill";
-import { cluster, lab, openTestStack, stackFile } from "../harness/support";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { runDrill, drillWriter } from "../harness/runDrill.ts";
+import { cluster, lab, openTestStack, stackFile } from "../harness/support.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 describe("a drill of the database's writer", () => {
   const folder = temporaryFolder();

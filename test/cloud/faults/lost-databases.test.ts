@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources";
-import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 describe("dead database servers", () => {
   const folder = temporaryFolder();

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { interruptRun, recoverRun } from "../harness/interruptRun";
-import { drillWriter } from "../harness/runDrill";
-import { INTERNAL_VIP, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { Verifier } from "../harness/verifier";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { removeLeftovers } from "../harness/leftovers";
+import { interruptRun, recoverRun } from "../harness/interruptRun.ts";
+import { drillWriter } from "../harness/runDrill.ts";
+import { INTERNAL_VIP, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
 
 describe("database TLS on a running cluster", () => {
   const folder = temporaryFolder();

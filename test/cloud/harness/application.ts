@@ -4,15 +4,15 @@ import {
   parseServerStatuses,
   SHOW_BACKENDS_COMMAND,
   buildShowDatabaseWriterCommand,
-} from "../../../clients/haproxyStats";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { databaseBackendOf } from "../../../core/tiers/database/engines";
-import { STORES } from "../../../core/tiers/store/stores";
-import { countLostWrites } from "../../support/monitors/writes";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
-import { snapshotServers } from "./deployedResources";
-import { cluster, lab, runCli } from "./support";
+} from "../../../clients/haproxyStats.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { databaseBackendOf } from "../../../core/tiers/database/engines.ts";
+import { STORES } from "../../../core/tiers/store/stores.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
+import { snapshotServers } from "./deployedResources.ts";
+import { cluster, lab, runCli } from "./support.ts";
 
 const VARIABLE_PREFIXES = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
 

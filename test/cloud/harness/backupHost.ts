@@ -1,5 +1,5 @@
-import { SSH_KEX_DIRECTIVE } from "../../../clients/ssh/sshClient";
-import { lab } from "./support";
+import { SSH_KEX_DIRECTIVE } from "../../../clients/ssh/sshClient.ts";
+import { lab } from "./support.ts";
 
 const name = "backup-host";
 const address = "203.0.113.220";

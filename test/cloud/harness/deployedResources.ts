@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { lab } from "./support";
-import { exportStackState } from "../../../clients/pulumi/deployed";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { lab } from "./support.ts";
+import { exportStackState } from "../../../clients/pulumi/deployed.ts";
 
 export interface StateResource {
   urn: string;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { lab, VIPS } from "./support";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { lab, VIPS } from "./support.ts";
 
 /** A manual change to the cluster, and the finding that `verify` must report for it. */
 export interface Drift {

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { getLabStackStateFolder } from "../../../clients/lab/paths";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { StackFile } from "../../../harness/stackFile";
-import { openTestStack, STACK_NAME } from "./support";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { openTestStack, STACK_NAME } from "./support.ts";
 
 /** Holds the digest of the last complete deployment. It is deleted together with the state. */
 const DIGEST_FILE = join(getLabStackStateFolder(STACK_NAME), "deployed-digest");

@@ -1,4 +1,4 @@
-import { lab } from "./support";
+import { lab } from "./support.ts";
 
 /**
  * Creates a flavor like m1.small, with `memory` MiB. The disk size is the same, because Nova cannot shrink a disk when

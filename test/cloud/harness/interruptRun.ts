@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { once as event } from "node:events";
 import { watch } from "node:fs";
 import { join } from "node:path";
-import { exec } from "../../../clients/exec";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { until } from "../../../clients/poll";
-import { readInventory, type ListedNovaServer } from "../../../operations/recover/inventory";
-import { RESOURCE_MATCHERS } from "../../../operations/recover/match";
-import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session";
-import { getUrnType } from "../../../core/state/resources";
-import { readStateResources } from "./deployedResources";
-import { filterRunningPids, listChildPids, findEnginePid } from "./engine";
-import { runCli, runCliStreaming } from "./support";
+import { exec } from "../../../clients/exec.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { until } from "../../../clients/poll.ts";
+import { readInventory, type ListedNovaServer } from "../../../commands/recover/inventory.ts";
+import { RESOURCE_MATCHERS } from "../../../commands/recover/match.ts";
+import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session.ts";
+import { getUrnType } from "../../../core/state/resources.ts";
+import { readStateResources } from "./deployedResources.ts";
+import { filterRunningPids, listChildPids, findEnginePid } from "./engine.ts";
+import { runCli, runCliStreaming } from "./support.ts";
 
 export interface RunInterruption {
   /** Matches the output line at which the run is interrupted. */
@@ -95,7 +95,7 @@ async function sendSignal(state: string, stack: string, { once, signal, whom }: 
     listChildPids([engine], "pulumi-resource-openstack"),
     listChildPids([engine], "pulumi-resource-command"),
     listChildPids([engine], "pulumi-language-nodejs"),
-    listChildPids([process.pid], "cli/bin.js replace"),
+    listChildPids([process.pid], "commands/bin.js replace"),
   ]);
   languageHostPids.push(...language);
   const program = language.length > 0 ? await listChildPids(language) : [];

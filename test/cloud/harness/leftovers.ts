@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from "node:fs";
-import { getLabStackStateFolder } from "../../../clients/lab/paths";
-import { routedProject } from "./memberProject";
-import { lab, STACK_NAME } from "./support";
+import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { routedProject } from "./memberProject.ts";
+import { lab, STACK_NAME } from "./support.ts";
 
 /** Deletes the test clusters and their stack state, so that leftovers of a killed run cannot block the next. */
 export async function removeLeftovers(): Promise<void> {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, execOrThrow, type ExecResult } from "../../../clients/exec";
-import { Lab, LAB_SCRIPT } from "../../../clients/lab/lab";
-import { LAB_PASSPHRASE, LAB_STATE_FOLDER, ROOT } from "../../../clients/lab/paths";
-import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session";
-import { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
+import { exec, execOrThrow, type ExecResult } from "../../../clients/exec.ts";
+import { Lab, LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import { LAB_PASSPHRASE, LAB_STATE_FOLDER, ROOT } from "../../../clients/lab/paths.ts";
+import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 /** The lab host's address on the network `public`. */
 const HOST_ADDRESS = "203.0.113.1";

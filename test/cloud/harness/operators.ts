@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { execOrThrow } from "../../../clients/exec";
-import { LAB_SCRIPT } from "../../../clients/lab/lab";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { lab } from "./support";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { lab } from "./support.ts";
 
 const PASSWORD = "only-ever-in-the-lab";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { NeutronPort } from "../../../clients/openstack/neutron";
-import { lab } from "./support";
+import type { NeutronPort } from "../../../clients/openstack/neutron.ts";
+import { lab } from "./support.ts";
 
 type Port = NeutronPort & { status: string };
 

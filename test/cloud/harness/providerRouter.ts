@@ -1,5 +1,5 @@
-import { exec } from "../../../clients/exec";
-import { lab } from "./support";
+import { exec } from "../../../clients/exec.ts";
+import { lab } from "./support.ts";
 
 /** An additional subnet on the test project's external network. */
 export interface ProviderSubnet {

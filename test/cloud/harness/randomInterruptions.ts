@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { fc } from "../../support/randomCases";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { fc } from "../../support/randomCases.ts";
 import {
   type InterruptibleCommand,
   type RunInterruption,
   interruptRun,
   assertStateMatchesCloud,
   recoverRun,
-} from "./interruptRun";
-import { findEnginePid } from "./engine";
+} from "./interruptRun.ts";
+import { findEnginePid } from "./engine.ts";
 
 /** Where to interrupt a run. `lines` is the number of matching output lines to choose from. Default: 3. */
 export type InterruptionPoint = Pick<RunInterruption, "at"> & {

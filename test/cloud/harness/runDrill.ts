@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type { ExecResult } from "../../../clients/exec";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { runCliStreaming } from "./support";
+import type { ExecResult } from "../../../clients/exec.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { runCliStreaming } from "./support.ts";
 
 /** Runs `ha-cluster drill` at a low request rate. `echo` receives the output as it is printed. */
 export async function runDrill(

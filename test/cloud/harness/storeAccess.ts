@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { getStoreDefinition } from "../../../core/tiers/store/stores";
-import { appShellIn } from "./application";
-import { lab, STACK_NAME } from "./support";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
+import { appShellIn } from "./application.ts";
+import { lab, STACK_NAME } from "./support.ts";
 
 /**
  * Runs `up` and returns its output. Asserts that no password appears in the preview, the output or the state.

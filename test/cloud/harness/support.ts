@@ -1,12 +1,12 @@
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { LabCluster } from "../../../harness/cluster";
-import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../clients/lab/paths";
-import { exec, type ExecResult } from "../../../clients/exec";
-import { Stack } from "../../../clients/pulumi/stack";
-import { StackFile } from "../../../harness/stackFile";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { exec, type ExecResult } from "../../../clients/exec.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { StackFile } from "../../../dev/harness/stackFile.ts";
 
 /** The stack that the end-to-end tests build, change and remove, in the lab's project of the same name. */
 export const STACK_NAME = "test";

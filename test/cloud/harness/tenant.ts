@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { StackFile } from "../../../harness/stackFile";
-import { Lab } from "../../../clients/lab/lab";
-import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../../clients/lab/paths";
-import { Stack } from "../../../clients/pulumi/stack";
-import { lab, stackFile } from "./support";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { Lab } from "../../../clients/lab/lab.ts";
+import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { lab, stackFile } from "./support.ts";
 
 export const TENANT_VIP = { ipv4: "203.0.113.233", ipv6: "2001:db8:46:1ff::1" };
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import type { ExecResult } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { Finding } from "../../../operations/verify/finding";
-import { runCliStreaming } from "./support";
+import type { ExecResult } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { Finding } from "../../../commands/verify/finding.ts";
+import { runCliStreaming } from "./support.ts";
 
 export type JsonFinding = Omit<Finding, "repair"> & { repairable: boolean };
 

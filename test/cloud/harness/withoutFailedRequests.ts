@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { type MeasuredRollout, type RolloutTrafficOptions, runUnderTraffic } from "../../../harness/rollout";
-import { groupFailures, summarizeAttempts } from "../../../operations/traffic/summary";
-import { temporaryFolder } from "../../support/folder";
-import { CERTIFICATE } from "../../support/specs";
-import type { LabCluster } from "../../../harness/cluster";
-import { cluster } from "./support";
-import { LOAD } from "./underLoad";
+import { type MeasuredRollout, type RolloutTrafficOptions, runUnderTraffic } from "../../../dev/harness/rollout.ts";
+import { groupFailures, summarizeAttempts } from "../../../commands/drill/traffic/summary.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { CERTIFICATE } from "../../support/specs.ts";
+import type { LabCluster } from "../../../dev/harness/cluster.ts";
+import { cluster } from "./support.ts";
+import { LOAD } from "./underLoad.ts";
 
 /** Requests per second to each URL. The cap keeps a busy machine from causing failures; HA_CLUSTER_RATE can go lower. */
 const PER_SECOND = Math.min(5, LOAD.perSecond / 2);

@@ -6,13 +6,13 @@ import {
   waitForLanguageHostsToExit,
   serverExists,
   waitForStateWrite,
-} from "../harness/interruptRun";
-import { RandomInterruptions, type InterruptionPoint } from "../harness/randomInterruptions";
-import { StackFile } from "../../../harness/stackFile";
-import { Tenant, tenantStackFile } from "../harness/tenant";
-import { readStateResources } from "../harness/deployedResources";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
-import { temporaryFolder } from "../../support/folder";
+} from "../harness/interruptRun.ts";
+import { RandomInterruptions, type InterruptionPoint } from "../harness/randomInterruptions.ts";
+import { StackFile } from "../../../dev/harness/stackFile.ts";
+import { Tenant, tenantStackFile } from "../harness/tenant.ts";
+import { readStateResources } from "../harness/deployedResources.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 const NAME = "interrupted";
 

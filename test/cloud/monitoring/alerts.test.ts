@@ -6,21 +6,21 @@ import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "yaml";
-import { execOrThrow } from "../../../clients/exec";
-import { buildLabClientCommand } from "../../../clients/lab/lab";
-import { ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { ALERTMANAGER_CONFIG_FILE } from "../../../core/tiers/monitoring/alertmanager";
-import { MONITORING_DIR, MONITORING_PORTS } from "../../../core/tiers/monitoring/monitoring";
-import { buildRuleGroups } from "../../../core/tiers/monitoring/rules";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import { type ReceivedAlert, RecordingReceivers } from "../../support/alertReceivers";
-import { temporaryFolder } from "../../support/folder";
-import { createBackupHost } from "../harness/backupHost";
-import { CLIENT, cluster, lab, openTestStack, runCliOrFail, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { assertAlertCanBeSilenced, assertStatusShowsAlert, assertTestAlertsAreSent } from "./assertAlertCommands";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { ALERTMANAGER_CONFIG_FILE } from "../../../core/tiers/monitoring/alertmanager.ts";
+import { MONITORING_DIR, MONITORING_PORTS } from "../../../core/tiers/monitoring/monitoring.ts";
+import { buildRuleGroups } from "../../../core/tiers/monitoring/rules.ts";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { type ReceivedAlert, RecordingReceivers } from "../../support/alertReceivers.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { createBackupHost } from "../harness/backupHost.ts";
+import { CLIENT, cluster, lab, openTestStack, runCliOrFail, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { assertAlertCanBeSilenced, assertStatusShowsAlert, assertTestAlertsAreSent } from "./assertAlertCommands.ts";
 
 /* Each test continues from the state that the previous one left. */
 
@@ -195,7 +195,7 @@ test("the build, and a rollout with a new receiver, handovers and restarts, send
 test("`deploy` sends nothing", async () => {
   writeFileSync(join(folder.path, "deploy-target.json"), await runCliOrFail("deploy", stack, "--export"));
   appendFileSync(join(release, "wsgi.py"), "# The second release.\n");
-  const args = [join(ROOT, "cli/bin.js"), "deploy", release, "--key", deployKey];
+  const args = [join(ROOT, "commands/bin.js"), "deploy", release, "--key", deployKey];
   await execOrThrow(process.execPath, args, { cwd: folder.path, timeout: 600_000 });
   await runOn(cluster.appServers, "grep -q 'The second release' /srv/app/current/wsgi.py");
   await assertNothingWasSent();

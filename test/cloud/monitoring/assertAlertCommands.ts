@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../../clients/lab/paths";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { AlertStatus } from "../../../operations/alerts/readAlerts";
-import { runCli } from "../harness/support";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { AlertStatus } from "../../../commands/alerts/readAlerts.ts";
+import { runCli } from "../harness/support.ts";
 
 /** Keeps the pages and the output of the commands, from which the examples in docs/status.md are taken. */
 const RESULTS = join(ROOT, "test-results", "status");

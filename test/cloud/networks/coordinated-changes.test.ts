@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { LabCluster } from "../../../harness/cluster";
-import type { StackFile } from "../../../harness/stackFile";
-import { temporaryFolder } from "../../support/folder";
-import { snapshotServers } from "../harness/deployedResources";
-import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const VIP = "198.51.100.130";
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import type { StackFile } from "../../../harness/stackFile";
-import { temporaryFolder } from "../../support/folder";
-import { parseServerAddresses, snapshotServers } from "../harness/deployedResources";
-import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, runCli, VIPS } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { parseServerAddresses, snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile, runCli, VIPS } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const OLD = "198.51.100.128/25";
 const LARGER = "198.51.100.0/24";

@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { LabCluster } from "../../../harness/cluster";
-import type { StackFile } from "../../../harness/stackFile";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { assertStateMatchesCloud } from "../harness/interruptRun";
-import { Tenant, TENANT_VIP, tenantStackFile } from "../harness/tenant";
-import { CLIENT, cluster, INTERNAL_VIP, lab, runCli, stackFile, VIPS } from "../harness/support";
-import { changeUnderLoad } from "../harness/underLoad";
-import { temporaryFolder } from "../../support/folder";
-import { CERTIFICATE } from "../../support/specs";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { assertStateMatchesCloud } from "../harness/interruptRun.ts";
+import { Tenant, TENANT_VIP, tenantStackFile } from "../harness/tenant.ts";
+import { CLIENT, cluster, INTERNAL_VIP, lab, runCli, stackFile, VIPS } from "../harness/support.ts";
+import { changeUnderLoad } from "../harness/underLoad.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { CERTIFICATE } from "../../support/specs.ts";
+import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const OTHER = "neighbour";
 

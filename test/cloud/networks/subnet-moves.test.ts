@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { LabCluster } from "../../../harness/cluster";
-import type { StackFile } from "../../../harness/stackFile";
-import { ProviderRouter } from "../harness/providerRouter";
-import { parseServerAddresses, snapshotServers } from "../harness/deployedResources";
-import { cluster, lab, openTestStack, stackFile, runCliOrFail, VIPS } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { removeLeftovers } from "../harness/leftovers";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { ProviderRouter } from "../harness/providerRouter.ts";
+import { parseServerAddresses, snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, lab, openTestStack, stackFile, runCliOrFail, VIPS } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
 
 /** `own` has the load balancers' addresses in datacenter order, and `router` the provider's router in the old network. */
 const IPV4 = {

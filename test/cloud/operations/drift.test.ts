@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { listDrifts } from "../harness/drifts";
-import { cluster, stackFile } from "../harness/support";
-import { Verifier } from "../harness/verifier";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
+import { listDrifts } from "../harness/drifts.ts";
+import { cluster, stackFile } from "../harness/support.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed.ts";
 
 const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { getLabStackStateFolder, ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import type { HistoryEntry } from "../../../operations/history/mergeHistory";
-import { temporaryFolder } from "../../support/folder";
-import { type StartedProcess, startProcess } from "../../support/startProcess";
-import { killEngine } from "../harness/engine";
-import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
-import { cluster, lab, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../harness/support";
+import { getLabStackStateFolder, ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import type { HistoryEntry } from "../../../commands/history/mergeHistory.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { type StartedProcess, startProcess } from "../../support/startProcess.ts";
+import { killEngine } from "../harness/engine.ts";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed.ts";
+import { cluster, lab, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../harness/support.ts";
 
 const folder = temporaryFolder();
 const started: StartedProcess[] = [];
@@ -23,7 +23,7 @@ function start(program: string, ...args: string[]): StartedProcess {
 }
 
 const up = () => start("pulumi", "up", "--yes", "--skip-preview", "--suppress-outputs");
-const patch = () => start(join(ROOT, "cli/bin.js"), "patch", "--only", "app-dc1-1", "--reboot", "always");
+const patch = () => start(join(ROOT, "commands/bin.js"), "patch", "--only", "app-dc1-1", "--reboot", "always");
 const runOnApps = (script: string) => Promise.all(cluster.appServers.map((name) => lab.sshOrThrow(name, script)));
 
 before(async () => {

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { execOrThrow } from "../../../clients/exec";
-import { ROOT, getLabStackStateFolder } from "../../../clients/lab/paths";
-import { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { createOperator, deleteOperator, upWithOverwrite } from "../harness/operators";
-import { cluster, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../harness/support";
-import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources";
-import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { createOperator, deleteOperator, upWithOverwrite } from "../harness/operators.ts";
+import { cluster, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../harness/support.ts";
+import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources.ts";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
 
 describe("a second operator with an application credential for the role member", () => {
   const folder = temporaryFolder();
@@ -55,7 +55,7 @@ describe("a second operator with an application credential for the role member",
     await first.up(["--expect-no-changes"]);
     // `runCli` would use the original state instead of the copy.
     const recover = ["recover", "run", "--stack", STACK_NAME, "--config-file", other.options.configFile!];
-    assert.match(await execOrThrow(join(ROOT, "cli/bin.js"), recover, { cwd: ROOT, env: other.env }), /^Next, run: /m);
+    assert.match(await execOrThrow(join(ROOT, "commands/bin.js"), recover, { cwd: ROOT, env: other.env }), /^Next, run: /m);
     await upWithOverwrite(other, "state", ["--expect-no-changes"]);
     await upWithOverwrite(first, "state", ["--expect-no-changes"]);
   });

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import type { ExecResult } from "../../../clients/exec";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { cluster, lab, stackFile, runCli, runCliOrFail } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import type { ExecResult } from "../../../clients/exec.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { cluster, lab, stackFile, runCli, runCliOrFail } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 /** One server of each role, in patch order. */
 const PATCHED_SERVERS = ["test-lb-dc2", "test-db-dc2", "test-app-dc2-1"];

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { lab, stackFile } from "../harness/support";
-import { type JsonFinding, Verifier } from "../harness/verifier";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { lab, stackFile } from "../harness/support.ts";
+import { type JsonFinding, Verifier } from "../harness/verifier.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed, recordDeployment } from "../harness/ensureDeployed.ts";
 
 describe("`ha-cluster verify` with unhealthy servers", () => {
   const folder = temporaryFolder();

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { cluster, lab, openTestStack, stackFile, runCli, VIPS } from "../harness/support";
-import { type JsonFinding, Verifier } from "../harness/verifier";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { cluster, lab, openTestStack, stackFile, runCli, VIPS } from "../harness/support.ts";
+import { type JsonFinding, Verifier } from "../harness/verifier.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 
@@ -21,7 +21,7 @@ describe("conditions that `ha-cluster verify` distinguishes from drift", () => {
   after(() => folder.remove());
 
   test("if the operator's machine has no IPv6, the IPv6 VIPs are checked from a load balancer", async () => {
-    const elsewhere = new Verifier(stack, ["perl", join(__dirname, "without-ipv6.pl")]);
+    const elsewhere = new Verifier(stack, ["perl", join(import.meta.dirname, "without-ipv6.pl")]);
     await elsewhere.waitUntilClean();
     const master = await cluster.waitForVrrpMaster(ADDRESSES);
     const chain = "add chain ip6 deaf input { type filter hook input priority -200; }";

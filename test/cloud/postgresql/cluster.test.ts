@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { exec } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { startProcess } from "../../support/startProcess";
-import { appShellIn } from "../harness/application";
-import { Fleet } from "../../../clients/ssh/fleet";
-import { checkClusterHealth } from "../../../operations/drill/health";
-import { upWithoutLeaks } from "../harness/storeAccess";
-import { drillWriter } from "../harness/runDrill";
-import { removeLeftovers } from "../harness/leftovers";
-import { cluster, runCliOrFail, INTERNAL_VIP, lab, openTestStack, stackFile, runCli } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { Verifier } from "../harness/verifier";
-import { temporaryFolder } from "../../support/folder";
+import { exec } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { startProcess } from "../../support/startProcess.ts";
+import { appShellIn } from "../harness/application.ts";
+import { Fleet } from "../../../clients/ssh/fleet.ts";
+import { checkClusterHealth } from "../../../commands/drill/health.ts";
+import { upWithoutLeaks } from "../harness/storeAccess.ts";
+import { drillWriter } from "../harness/runDrill.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { cluster, runCliOrFail, INTERNAL_VIP, lab, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 describe("a cluster with PostgreSQL", () => {
   const folder = temporaryFolder();
@@ -44,7 +44,7 @@ describe("a cluster with PostgreSQL", () => {
     assert.match(await runOnStack("export", "--table", "notes", "-"), /^from the operator$/m);
     const stack = await opened();
     const args = ["sql", "--tunnel", "--stack", stack.options.name];
-    const tunnel = startProcess(join(ROOT, "cli/bin.js"), args, { env: stack.env });
+    const tunnel = startProcess(join(ROOT, "commands/bin.js"), args, { env: stack.env });
     t.after(() => tunnel.signal("SIGTERM"));
     await tunnel.waitFor(/Press Ctrl-C/);
     const logIn = (user: string, password: string) =>

@@ -1,14 +1,14 @@
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { after, before, describe, test } from "node:test";
-import type { CloudSession } from "../../../clients/openstack/session";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { ClusterSummary } from "../../../core/plan/describe";
-import { StackFile } from "../../../harness/stackFile";
-import { MemberProject } from "../harness/memberProject";
+import type { CloudSession } from "../../../clients/openstack/session.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { ClusterSummary } from "../../../core/plan/describe.ts";
+import { StackFile } from "../../../dev/harness/stackFile.ts";
+import { MemberProject } from "../harness/memberProject.ts";
 
 const NAME = "gateway";
 const [VIP, GATEWAY] = ["198.51.100.1", "198.51.100.126"];

@@ -1,16 +1,16 @@
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
-import { exec, execOrThrow } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session";
-import { lab } from "../harness/support";
-import { temporaryFolder } from "../../support/folder";
-import { startTlsProxy } from "../../support/tlsProxy";
+import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session.ts";
+import { lab } from "../harness/support.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { startTlsProxy } from "../../support/tlsProxy.ts";
 
 /*
  * Logs in to the lab's Keystone with the openstack CLI, ha-cluster's client and the Pulumi provider, from the same files

@@ -1,19 +1,19 @@
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { execOrThrow } from "../../../clients/exec";
-import { buildLabClientCommand, LAB_SCRIPT } from "../../../clients/lab/lab";
-import type { CloudSession } from "../../../clients/openstack/session";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { ClusterSummary } from "../../../core/plan/describe";
-import { StackFile } from "../../../harness/stackFile";
-import { readInventory } from "../../../operations/recover/inventory";
-import { groupFailures } from "../../../operations/traffic/summary";
-import { Traffic } from "../../../operations/traffic/traffic";
-import type { ClusterStatus } from "../../../operations/status/status";
-import { MemberProject } from "../harness/memberProject";
-import { assertResumedDuringFault } from "../harness/runDrill";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { buildLabClientCommand, LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import type { CloudSession } from "../../../clients/openstack/session.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { ClusterSummary } from "../../../core/plan/describe.ts";
+import { StackFile } from "../../../dev/harness/stackFile.ts";
+import { readInventory } from "../../../commands/recover/inventory.ts";
+import { groupFailures } from "../../../commands/drill/traffic/summary.ts";
+import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
+import type { ClusterStatus } from "../../../commands/status/status.ts";
+import { MemberProject } from "../harness/memberProject.ts";
+import { assertResumedDuringFault } from "../harness/runDrill.ts";
 
 const NAME = "routed";
 

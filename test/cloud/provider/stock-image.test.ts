@@ -1,17 +1,17 @@
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { buildLabClientCommand } from "../../../clients/lab/lab";
-import type { CloudSession } from "../../../clients/openstack/session";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { ClusterSummary } from "../../../core/plan/describe";
-import { StackFile } from "../../../harness/stackFile";
-import { readInventory } from "../../../operations/recover/inventory";
-import { Upload } from "../../machines/harness/upload";
-import { COMMAND_OPTIONS, MemberProject } from "../harness/memberProject";
+import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import type { CloudSession } from "../../../clients/openstack/session.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { ClusterSummary } from "../../../core/plan/describe.ts";
+import { StackFile } from "../../../dev/harness/stackFile.ts";
+import { readInventory } from "../../../commands/recover/inventory.ts";
+import { Upload } from "../../machines/harness/upload.ts";
+import { COMMAND_OPTIONS, MemberProject } from "../harness/memberProject.ts";
 
 const NAME = "stock";
 const IMAGE = "debian-13-genericcloud";

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { getLabStackStateFolder } from "../../../clients/lab/paths";
-import type { ExecResult } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { recoverRun } from "../harness/interruptRun";
-import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
-import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
+import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import type { ExecResult } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { recoverRun } from "../harness/interruptRun.ts";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support.ts";
+import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
 
 /** Kills a push's SSH session once the bundle has arrived. `[f]` keeps pgrep from matching this script itself. */
 const KILL_PUSH_SESSION = `set -e

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, type TestContext, test } from "node:test";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { Finding } from "../../../operations/verify/finding";
-import { temporaryFolder } from "../../support/folder";
-import { snapshotServers } from "../harness/deployedResources";
-import { cluster, lab, stackFile, runCli } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { Finding } from "../../../commands/verify/finding.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, lab, stackFile, runCli } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const ADDRESSES = cluster.listVipAddresses(["ipv4", "ipv6"]);
 

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../../clients/pulumi/stack";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
 import {
   assertStateMatchesCloud,
   interruptAndRecover,
   isServerDeleting,
   recoverRun,
   serverExists,
-} from "../harness/interruptRun";
-import { upWithOverwrite } from "../harness/operators";
-import { snapshotServers } from "../harness/deployedResources";
-import { lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { temporaryFolder } from "../../support/folder";
-import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
+} from "../harness/interruptRun.ts";
+import { upWithOverwrite } from "../harness/operators.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const RECREATED_SERVER = `${STACK_NAME}-app-dc1-1`;
 

@@ -3,15 +3,15 @@ import { randomBytes } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import { execOrThrow } from "../../../clients/exec";
-import { listChildPids, findEnginePid } from "../harness/engine";
-import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { temporaryFolder } from "../../support/folder";
-import { RELEASES, writeRelease } from "../../support/sampleReleases";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { listChildPids, findEnginePid } from "../harness/engine.ts";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { RELEASES, writeRelease } from "../../support/sampleReleases.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
 
 const MEGABYTES = 500;
 

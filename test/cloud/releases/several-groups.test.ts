@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { temporaryFolder } from "../../support/folder";
-import { RELEASES, writeRelease } from "../../support/sampleReleases";
-import { removeLeftovers } from "../harness/leftovers";
+import { cluster, INTERNAL_VIP, lab, openTestStack, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { RELEASES, writeRelease } from "../../support/sampleReleases.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
 
 const { responding, broken } = RELEASES["python"]!;
 

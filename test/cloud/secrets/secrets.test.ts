@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import type { ExecResult } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { Fleet, type ClusterOutputs } from "../../../clients/ssh/fleet";
-import { getLabStackStateFolder } from "../../../clients/lab/paths";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { temporaryFolder } from "../../support/folder";
-import { recoverRun } from "../harness/interruptRun";
-import { killEngine } from "../harness/engine";
-import { upWithOverwrite } from "../harness/operators";
-import { cluster, INTERNAL_VIP, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { changeUnderLoad } from "../harness/underLoad";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import type { ExecResult } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { Fleet, type ClusterOutputs } from "../../../clients/ssh/fleet.ts";
+import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { recoverRun } from "../harness/interruptRun.ts";
+import { killEngine } from "../harness/engine.ts";
+import { upWithOverwrite } from "../harness/operators.ts";
+import { cluster, INTERNAL_VIP, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { changeUnderLoad } from "../harness/underLoad.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 /** SSH's errors for an unknown host key and for a rejected client key. */
 const REFUSED = /Host key verification failed|Permission denied \(publickey/;

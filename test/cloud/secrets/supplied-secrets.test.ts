@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { encryptStackSecret, createSelfSignedCertificate } from "../../../harness/certificate";
-import { exec } from "../../../clients/exec";
-import { buildLabClientCommand } from "../../../clients/lab/lab";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
-import { Stack } from "../../../clients/pulumi/stack";
-import { cluster, STACK_NAME, openTestStack, stackFile, VIPS } from "../harness/support";
-import { changeUnderLoad } from "../harness/underLoad";
-import { temporaryFolder } from "../../support/folder";
-import { CERTIFICATE } from "../../support/specs";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { encryptStackSecret, createSelfSignedCertificate } from "../../../dev/harness/certificate.ts";
+import { exec } from "../../../clients/exec.ts";
+import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { cluster, STACK_NAME, openTestStack, stackFile, VIPS } from "../harness/support.ts";
+import { changeUnderLoad } from "../harness/underLoad.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { CERTIFICATE } from "../../support/specs.ts";
+import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 describe("rotating secrets that the operator supplies", () => {
   const folder = temporaryFolder();

@@ -2,25 +2,25 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { getDeployedVrrpSettings } from "../../../core/diff/adverts";
-import { exec, type ExecResult } from "../../../clients/exec";
-import { Lab } from "../../../clients/lab/lab";
-import { until } from "../../../clients/poll";
-import { ProviderRouter, ROUTER_NAMESPACE, ROUTER_INTERFACE } from "../harness/providerRouter";
-import { CLIENT, cluster, lab, stackFile, VIPS } from "../harness/support";
-import { changeUnderLoad } from "../harness/underLoad";
+import { getDeployedVrrpSettings } from "../../../core/tiers/balancer/diff/adverts.ts";
+import { exec, type ExecResult } from "../../../clients/exec.ts";
+import { Lab } from "../../../clients/lab/lab.ts";
+import { until } from "../../../clients/poll.ts";
+import { ProviderRouter, ROUTER_NAMESPACE, ROUTER_INTERFACE } from "../harness/providerRouter.ts";
+import { CLIENT, cluster, lab, stackFile, VIPS } from "../harness/support.ts";
+import { changeUnderLoad } from "../harness/underLoad.ts";
 import {
   forgeVrrpAdvert,
   forgeIcmpRedirect,
   forgeRouterAdvertisement,
   sendFramesCommand,
   forgeTcpSyn,
-} from "../../machines/harness/forged-packets";
-import { temporaryFolder } from "../../support/folder";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { ServerFiles } from "../../../core/state/ServerFiles";
-import { KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig";
+} from "../../machines/harness/forged-packets.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { ServerFiles } from "../../../core/state/ServerFiles.ts";
+import { KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
 /** Client addresses beyond the gateway, which the forged redirects name. */
@@ -53,7 +53,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
       ({ code, stdout }) => code === 0 && stdout.includes(` ${ATTACKER.ipv4}/`),
       { seconds: 60 },
     );
-    const script = readFileSync(join(__dirname, "attacker.py"), "utf8");
+    const script = readFileSync(join(import.meta.dirname, "attacker.py"), "utf8");
     assert.equal((await admin.sshWithInput(ATTACKER.name, "cat >/root/attacker.py", script)).code, 0);
     await provider.create();
     frames = await buildForgedFrames();

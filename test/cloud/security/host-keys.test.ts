@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { getLabStackStateFolder } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { recoverRun } from "../harness/interruptRun";
-import { filterRunningPids, listChildPids, findEnginePid } from "../harness/engine";
-import { lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { recoverRun } from "../harness/interruptRun.ts";
+import { filterRunningPids, listChildPids, findEnginePid } from "../harness/engine.ts";
+import { lab, STACK_NAME, openTestStack, stackFile } from "../harness/support.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 describe("host keys", () => {
   const folder = temporaryFolder();

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { StackFile } from "../../../harness/stackFile";
-import { getLabStackStateFolder } from "../../../clients/lab/paths";
-import { Fleet } from "../../../clients/ssh/fleet";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { killEngine } from "../harness/engine";
-import { snapshotServers } from "../harness/deployedResources";
-import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support";
-import { changeUnderLoad } from "../harness/underLoad";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
-import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { Fleet } from "../../../clients/ssh/fleet.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { killEngine } from "../harness/engine.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile } from "../harness/support.ts";
+import { changeUnderLoad } from "../harness/underLoad.ts";
+import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
+import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
 
 describe("changing `ssh.user`", () => {
   const folder = temporaryFolder();

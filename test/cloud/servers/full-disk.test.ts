@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { temporaryFolder } from "../../support/folder";
-import { countLostWrites } from "../../support/monitors/writes";
-import { appShellIn } from "../harness/application";
-import { removeLeftovers } from "../harness/leftovers";
-import { cluster, lab, openTestStack, runCli, stackFile } from "../harness/support";
+import { until } from "../../../clients/poll.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { appShellIn } from "../harness/application.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { cluster, lab, openTestStack, runCli, stackFile } from "../harness/support.ts";
 
 const ENGINES = {
   postgresql: {

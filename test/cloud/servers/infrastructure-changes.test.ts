@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import type { StackFile } from "../../../harness/stackFile";
-import type { ExecResult } from "../../../clients/exec";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { createFlavor, removeFlavor } from "../harness/flavors";
-import { readStateResources, snapshotServers } from "../harness/deployedResources";
-import { CLIENT, cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { type LoadScenario, changeUnderLoad } from "../harness/underLoad";
-import { temporaryFolder } from "../../support/folder";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import type { ExecResult } from "../../../clients/exec.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { createFlavor, removeFlavor } from "../harness/flavors.ts";
+import { readStateResources, snapshotServers } from "../harness/deployedResources.ts";
+import { CLIENT, cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { type LoadScenario, changeUnderLoad } from "../harness/underLoad.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 /** A flavor that is too large for every hypervisor. */
 const OVERSIZED_FLAVOR = "ha-cluster-test-huge";

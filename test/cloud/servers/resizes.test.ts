@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import type { StackFile } from "../../../harness/stackFile";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { createFlavor, removeFlavor } from "../harness/flavors";
-import { snapshotServers } from "../harness/deployedResources";
-import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { temporaryFolder } from "../../support/folder";
-import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { createFlavor, removeFlavor } from "../harness/flavors.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
 
 const LARGER_FLAVOR = "ha-cluster-test-wider";
 /** A flavor that is too large for every hypervisor. */

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Nova } from "../../../clients/openstack/nova";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
+import { Nova } from "../../../clients/openstack/nova.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 import {
   assertOnlyReplaced,
   listNovaServers,
   snapshotServers,
   withForcedReplacement,
-} from "../harness/deployedResources";
-import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed";
-import { createFlavor, removeFlavor } from "../harness/flavors";
-import { lab, openTestStack, runCli, runCliOrFail, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
+} from "../harness/deployedResources.ts";
+import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
+import { createFlavor, removeFlavor } from "../harness/flavors.ts";
+import { lab, openTestStack, runCli, runCliOrFail, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
 
 const RETIRED = "ha-cluster-test-retired";
 const APP_SERVER = "test-app-dc2-1";

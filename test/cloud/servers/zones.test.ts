@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { requestFromClient } from "../../../harness/http";
-import type { StackFile } from "../../../harness/stackFile";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { listNovaServers, readStateResources, snapshotServers } from "../harness/deployedResources";
-import { cluster, lab, openTestStack, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { temporaryFolder } from "../../support/folder";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { removeLeftovers } from "../harness/leftovers";
+import { requestFromClient } from "../../../dev/harness/http.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { listNovaServers, readStateResources, snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, lab, openTestStack, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
 
 /** In the lab, zone dc1 has two hypervisors. Every other zone has one, so it fits only one server of each role. */
 const MOVING = ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"];

@@ -1,22 +1,22 @@
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { execOrThrow } from "../../../clients/exec";
-import { Lab, LAB_SCRIPT } from "../../../clients/lab/lab";
-import { until } from "../../../clients/poll";
-import { type ConfigFile, file } from "../../../core/base/file";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderServerFiles } from "../../../core/render/files";
-import type { PlannedStorageServer } from "../../../core/plan/servers";
-import { renderSharedFolderFiles } from "../../../core/tiers/app/render/sharedFolders";
-import { renderStorageSecretFiles } from "../../../core/tiers/storage/render/files";
-import { formatDiskArguments, STORAGE_EXPORT_ROOT } from "../../../core/tiers/storage/storage";
-import { STORAGE_HOST_CHECKS } from "../../../program/dedicated/storageHostChecks";
-import { readScripts } from "../../machines/harness/bundles";
-import { planDedicatedHosts, stackOnDedicatedHosts } from "../../support/dedicatedHosts";
-import { SAMPLES } from "../../support/samples";
-import { lab } from "../harness/support";
-import { IS_PRIMARY, readBootId, waitOnServer } from "../storage/storageLab";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { Lab, LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import { until } from "../../../clients/poll.ts";
+import { type ConfigFile, file } from "../../../core/base/file.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
+import type { PlannedStorageServer } from "../../../core/plan/servers.ts";
+import { renderSharedFolderFiles } from "../../../core/tiers/app/render/sharedFolders.ts";
+import { renderStorageSecretFiles } from "../../../core/tiers/storage/render/storageFiles.ts";
+import { formatDiskArguments, STORAGE_EXPORT_ROOT } from "../../../core/tiers/storage/storage.ts";
+import { STORAGE_HOST_CHECKS } from "../../../program/hosts/dedicated/storageHostChecks.ts";
+import { readScripts } from "../../machines/harness/bundles.ts";
+import { planDedicatedHosts, stackOnDedicatedHosts } from "../../support/dedicatedHosts.ts";
+import { SAMPLES } from "../../support/samples.ts";
+import { lab } from "../harness/support.ts";
+import { IS_PRIMARY, readBootId, waitOnServer } from "../storage/storageLab.ts";
 
 /*
  * Three emulated servers stand in for the storage hosts of a dedicated cluster, and get the steps of `pulumi up` without

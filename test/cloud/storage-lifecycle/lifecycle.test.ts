@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { temporaryFolder } from "../../support/folder";
-import { lab, openTestStack } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { LIGHT_TRAFFIC, stackWithoutStorage, stackWithStorage } from "../storage/stacks";
+import { temporaryFolder } from "../../support/folder.ts";
+import { lab, openTestStack } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { LIGHT_TRAFFIC, stackWithoutStorage, stackWithStorage } from "../storage/stacks.ts";
 import {
   APP_SERVERS,
   deployOnEmulatedServers,
@@ -13,7 +13,7 @@ import {
   waitForRedundancy,
   waitOnServer,
   writeTestFiles,
-} from "../storage/storageLab";
+} from "../storage/storageLab.ts";
 
 /* Each test continues from the previous one. */
 const folder = temporaryFolder();

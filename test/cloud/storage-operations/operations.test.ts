@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { createBackupHost } from "../harness/backupHost";
-import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources";
-import { drillWriter } from "../harness/runDrill";
-import { lab, openTestStack, runCliOrFail } from "../harness/support";
-import { stackWithStorage } from "../storage/stacks";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { createBackupHost } from "../harness/backupHost.ts";
+import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources.ts";
+import { drillWriter } from "../harness/runDrill.ts";
+import { lab, openTestStack, runCliOrFail } from "../harness/support.ts";
+import { stackWithStorage } from "../storage/stacks.ts";
 import {
   APP_SERVERS,
   deployStorage,
@@ -17,7 +17,7 @@ import {
   waitForRedundancy,
   withFsyncWriter,
   writeTestFiles,
-} from "../storage/storageLab";
+} from "../storage/storageLab.ts";
 
 /* Each test continues from the previous one. */
 describe("operations on the shared storage", () => {

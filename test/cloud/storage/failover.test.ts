@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { STORAGE_TIMERS } from "../../../core/tiers/storage/storage";
-import { temporaryFolder } from "../../support/folder";
-import { lab, runCliOrFail } from "../harness/support";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { STORAGE_TIMERS } from "../../../core/tiers/storage/storage.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { lab, runCliOrFail } from "../harness/support.ts";
 import {
   APP_SERVERS,
   DATA_NODES,
@@ -20,7 +20,7 @@ import {
   withFsyncWriter,
   withThrottledVolume,
   writeTestFiles,
-} from "./storageLab";
+} from "./storageLab.ts";
 
 /** After the first sector, the next request waits for at least 512 s. */
 const HUNG = { read: 1, write: 1 };

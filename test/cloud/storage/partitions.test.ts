@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
-import { lab, runCliOrFail } from "../harness/support";
-import { Verifier } from "../harness/verifier";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { lab, runCliOrFail } from "../harness/support.ts";
+import { Verifier } from "../harness/verifier.ts";
 import {
   APP_SERVERS,
   DATA_NODES,
@@ -18,7 +18,7 @@ import {
   waitOnServer,
   withFsyncWriter,
   writeTestFiles,
-} from "./storageLab";
+} from "./storageLab.ts";
 
 const folder = temporaryFolder();
 let stack: Stack;

@@ -1,6 +1,6 @@
-import { LabCluster } from "../../../harness/cluster";
-import { cluster, stackFile } from "../harness/support";
-import { WITH_WITNESS } from "../../support/specs";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import { cluster, stackFile } from "../harness/support.ts";
+import { WITH_WITNESS } from "../../support/specs.ts";
 
 // Five emulated servers that boot at the same time take longer than the default to answer SSH.
 process.env.HA_CLUSTER_SSH_TIMEOUT = "90";

@@ -6,14 +6,14 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { execOrThrow } from "../../../clients/exec";
-import { LAB_SCRIPT } from "../../../clients/lab/lab";
-import { until } from "../../../clients/poll";
-import type { Stack } from "../../../clients/pulumi/stack";
-import type { StackFile } from "../../../harness/stackFile";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { lab } from "../harness/support";
-import { stackWithStorage } from "./stacks";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import type { StackFile } from "../../../dev/harness/stackFile.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { lab } from "../harness/support.ts";
+import { stackWithStorage } from "./stacks.ts";
 
 export const DATA_NODES = ["test-storage-dc1", "test-storage-dc2"] as const;
 export const STORAGE_NODES = [...DATA_NODES, "test-storage-dc3"];
@@ -74,7 +74,7 @@ export async function withThrottledVolume(
 ): Promise<void> {
   const { id } = await lab.queryOpenStack<{ id: string }>("server", "show", node);
   const throttle = (...limits: number[]) =>
-    execOrThrow("/usr/bin/python3", [join(__dirname, "throttle_volume.py"), id, ...limits.map(String)], {
+    execOrThrow("/usr/bin/python3", [join(import.meta.dirname, "throttle_volume.py"), id, ...limits.map(String)], {
       env: { ...process.env, PYTHONPATH: dirname(LAB_SCRIPT) },
     });
   await throttle(read, write);
@@ -119,7 +119,7 @@ export async function withFsyncWriter(t: TestContext, action: () => Promise<unkn
     writer,
     `cat >/run/writer.py; systemctl stop writer; systemd-run --unit=writer --collect --uid=www-data \
       -p StandardOutput=truncate:/run/writer.out python3 /run/writer.py ${UPLOADS}/writes`,
-    readFileSync(join(__dirname, "fsync_writer.py"), "utf8"),
+    readFileSync(join(import.meta.dirname, "fsync_writer.py"), "utf8"),
   );
   const abort = new AbortController();
   t.after(() => abort.abort());

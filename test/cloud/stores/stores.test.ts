@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { checkClusterHealth } from "../../../operations/drill/health";
-import { appShellIn } from "../harness/application";
-import { Fleet } from "../../../clients/ssh/fleet";
-import { assertPeerPortsClosed, readStorePasswords, upWithoutLeaks } from "../harness/storeAccess";
-import { drillWriter } from "../harness/runDrill";
-import { snapshotServers } from "../harness/deployedResources";
-import { runCliOrFail, INTERNAL_VIP, lab, openTestStack, stackFile, runCli } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { Verifier } from "../harness/verifier";
-import { temporaryFolder } from "../../support/folder";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ensureDeployed } from "../harness/ensureDeployed";
+import { checkClusterHealth } from "../../../commands/drill/health.ts";
+import { appShellIn } from "../harness/application.ts";
+import { Fleet } from "../../../clients/ssh/fleet.ts";
+import { assertPeerPortsClosed, readStorePasswords, upWithoutLeaks } from "../harness/storeAccess.ts";
+import { drillWriter } from "../harness/runDrill.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { runCliOrFail, INTERNAL_VIP, lab, openTestStack, stackFile, runCli } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
 
 describe("Redis in a running cluster", () => {
   const folder = temporaryFolder();

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { execOrThrow } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { temporaryFolder } from "../../support/folder";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 /** Adds hooks to the calling suite that check out and install a release. */
 export function checkOutRelease(release: string): { checkout: string; folder: string } {

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { buildLabClientCommand } from "../../../clients/lab/lab";
-import { appShellIn } from "../harness/application";
-import { snapshotServers } from "../harness/deployedResources";
-import { CLIENT, openTestStack, relaxedTimers, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { Verifier } from "../harness/verifier";
-import { serveRepository } from "../../support/vendor-packages/repository";
-import { countLostWrites } from "../../support/monitors/writes";
-import { checkOutRelease } from "./checkOutRelease";
-import { readSecretChecksums } from "./readSecretChecksums";
-import { finishUpgradeWithPatch } from "./testUpgradeFrom";
-import { assertPeerPortsClosed, readStorePasswords, upWithoutLeaks } from "../harness/storeAccess";
-import { removeLeftovers } from "../harness/leftovers";
+import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { appShellIn } from "../harness/application.ts";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { CLIENT, openTestStack, relaxedTimers, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { serveRepository } from "../../support/vendor-packages/repository.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { checkOutRelease } from "./checkOutRelease.ts";
+import { readSecretChecksums } from "./readSecretChecksums.ts";
+import { finishUpgradeWithPatch } from "./testUpgradeFrom.ts";
+import { assertPeerPortsClosed, readStorePasswords, upWithoutLeaks } from "../harness/storeAccess.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
 
 const STORES = ["redis", "mongodb", "elasticsearch"];
 

@@ -1,6 +1,6 @@
 import { after } from "node:test";
-import { removeLeftovers } from "../harness/leftovers";
-import { testUpgradeFrom } from "./testUpgradeFrom";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { testUpgradeFrom } from "./testUpgradeFrom.ts";
 
 after(() => removeLeftovers());
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { snapshotServers } from "../harness/deployedResources";
-import { lab, STACK_NAME } from "../harness/support";
+import { snapshotServers } from "../harness/deployedResources.ts";
+import { lab, STACK_NAME } from "../harness/support.ts";
 
 const SECRET_FILES = "/etc/ha-cluster/secrets/* /etc/keepalived/password.conf /etc/haproxy/certs/*";
 

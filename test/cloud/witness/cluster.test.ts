@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { LabCluster } from "../../../harness/cluster";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import { appShellIn, withDatacenterOutage } from "../harness/application";
-import { interruptRun, recoverRun } from "../harness/interruptRun";
-import { drillWriter } from "../harness/runDrill";
-import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources";
-import { cluster, runCliOrFail, lab, openTestStack, stackFile } from "../harness/support";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests";
-import { Verifier } from "../harness/verifier";
-import { temporaryFolder } from "../../support/folder";
-import { WITH_QUORUM_RISK, WITH_WITNESS } from "../../support/specs";
-import { countLostWrites, MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes";
-import { ensureDeployed } from "../harness/ensureDeployed";
-import { removeLeftovers } from "../harness/leftovers";
+import { LabCluster } from "../../../dev/harness/cluster.ts";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { appShellIn, withDatacenterOutage } from "../harness/application.ts";
+import { interruptRun, recoverRun } from "../harness/interruptRun.ts";
+import { drillWriter } from "../harness/runDrill.ts";
+import { assertOnlyReplaced, snapshotServers } from "../harness/deployedResources.ts";
+import { cluster, runCliOrFail, lab, openTestStack, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { WITH_QUORUM_RISK, WITH_WITNESS } from "../../support/specs.ts";
+import { countLostWrites, MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes.ts";
+import { ensureDeployed } from "../harness/ensureDeployed.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
 
 describe("a witness for a running cluster with two datacenters", () => {
   const folder = temporaryFolder();

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import type { Plan } from "../../../core/plan/plan";
-import { renderAppServerFiles } from "../../../core/tiers/app/render/server";
-import type { StartBackends } from "./haproxySandbox";
-import { SAMPLES } from "../../support/samples";
+import type { Plan } from "../../../core/plan/plan.ts";
+import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
+import type { StartBackends } from "./haproxySandbox.ts";
+import { SAMPLES } from "../../support/samples.ts";
 
 /**
  * Runs each application server of the plan with the ExecStart command of its rendered systemd unit, without

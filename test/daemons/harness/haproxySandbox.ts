@@ -2,15 +2,15 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../../clients/lab/paths";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { until } from "../../../clients/poll";
-import { isDnsName } from "../../../core/config/addresses";
-import type { Plan } from "../../../core/plan/plan";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { installFiles } from "../installFiles";
-import type { Daemon } from "./daemon";
-import type { OverlayRoot } from "./overlayRoot";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { until } from "../../../clients/poll.ts";
+import { isDnsName } from "../../../core/config/addresses.ts";
+import type { Plan } from "../../../core/plan/plan.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { installFiles } from "../installFiles.ts";
+import type { Daemon } from "./daemon.ts";
+import type { OverlayRoot } from "./overlayRoot.ts";
 
 export const VIP = "203.0.113.100";
 export const VIP6 = "[2001:db8:45:67bb::1]";
@@ -29,7 +29,7 @@ export type StartBackends = (tree: OverlayRoot, enter: (script: string) => strin
 /** Backend servers that respond with the request they received; see server.ts. */
 export function echoBackends(planned: Plan): StartBackends {
   const servers = listHttpServers(planned).map(({ address, port }) => `${address}=${port}`);
-  const script = `cd ${ROOT} && exec ${process.execPath} --require '${TYPESCRIPT_LOADER}' ${join(__dirname, "server.ts")} ${servers.join(" ")}`;
+  const script = `cd ${ROOT} && exec ${process.execPath} --require '${TYPESCRIPT_LOADER}' ${join(import.meta.dirname, "server.ts")} ${servers.join(" ")}`;
   return (_, enter) => {
     const [file, ...args] = enter(script);
     return [spawn(file!, args, { stdio: ["ignore", "inherit", "inherit"] })];

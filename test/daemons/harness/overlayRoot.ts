@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execFileSync, spawnSync } from "node:child_process";
-import { Daemon } from "./daemon";
-import { temporaryFolder } from "../../support/folder";
+import { Daemon } from "./daemon.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 export interface ChrootResult {
   status: number | null;

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { findImage } from "../../machines/harness/image";
-import type { OsRelease } from "../../../core/config/hosts";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { findImage } from "../../machines/harness/image.ts";
+import type { OsRelease } from "../../../core/hosts/hosts.ts";
 
 /** The OS releases whose daemons the tests can run. Ubuntu is excluded, because Debian's mirrors do not carry it. */
 export const TESTABLE_RELEASES = ["debian-11", "debian-12", "debian-13"] as const satisfies readonly OsRelease[];
@@ -18,5 +18,5 @@ export async function prepareReleaseRoots(): Promise<Record<TestableRelease, str
 }
 
 async function buildReleaseRoot(suite: string): Promise<string> {
-  return (await execOrThrow(join(__dirname, "build.sh"), [suite], { timeout: 900_000 })).trim();
+  return (await execOrThrow(join(import.meta.dirname, "build.sh"), [suite], { timeout: 900_000 })).trim();
 }

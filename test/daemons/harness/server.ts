@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { createServer } from "node:http";
 import type { Duplex } from "node:stream";
-import type { ReceivedRequest } from "./haproxySandbox";
+import type { ReceivedRequest } from "./haproxySandbox.ts";
 
 let lastHealthCheck: ReceivedRequest | undefined;
 let healthQuery = "";

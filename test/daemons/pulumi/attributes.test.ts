@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { Stack } from "../../../clients/pulumi/stack";
-import { removeEmptyAttributesFiles } from "../../../operations/recover/backend";
-import { temporaryFolder } from "../../support/folder";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { removeEmptyAttributesFiles } from "../../../commands/recover/backend.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 const folder = temporaryFolder();
 after(() => folder.remove());

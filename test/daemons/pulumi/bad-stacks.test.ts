@@ -3,10 +3,10 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { Stack } from "../../../clients/pulumi/stack";
-import { sampleSlowCases } from "../../support/randomCases";
-import { temporaryFolder } from "../../support/folder";
-import { badStacks, basesOf, BAD_STACKS_FOLDER } from "../../unit/core/config/fixtures/bad-stacks";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { sampleSlowCases } from "../../support/randomCases.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { badStacks, basesOf, BAD_STACKS_FOLDER } from "../../unit/core/config/fixtures/bad-stacks.ts";
 
 interface StackYaml {
   encryptionsalt: string;
@@ -22,7 +22,7 @@ function read(path: string): StackYaml {
  * replaced with values that Pulumi can decrypt.
  */
 function merged(name: string): string {
-  const dev = read(join(__dirname, "../../../Pulumi.dev.yaml"));
+  const dev = read(join(import.meta.dirname, "../../../Pulumi.dev.yaml"));
   const path = join(BAD_STACKS_FOLDER, name);
   if (name.startsWith("yaml-")) return readFileSync(path, "utf8");
   const layers = [...basesOf(name), name].map((each) => read(join(BAD_STACKS_FOLDER, each)).config);
@@ -73,7 +73,7 @@ describe("`pulumi preview` rejects invalid stack files", { concurrency: 2 }, () 
 
 test("`pulumi preview` rejects addresses that another stack file in the same folder uses", async () => {
   const configFile = join(folder.path, "Pulumi.copy.yaml");
-  copyFileSync(join(__dirname, "../../../Pulumi.dev.yaml"), configFile);
+  copyFileSync(join(import.meta.dirname, "../../../Pulumi.dev.yaml"), configFile);
   const { code, stdout, stderr } = await stack.preview(["--config-file", configFile]);
   assert.notEqual(code, 0);
   assert.match(

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
-import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project";
-import { exportStackState, parseStateResources, readDeployedCluster } from "../../../clients/pulumi/deployed";
-import { readStackConfig } from "../../../clients/pulumi/readStackConfig";
-import { Stack } from "../../../clients/pulumi/stack";
+import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { exportStackState, parseStateResources, readDeployedCluster } from "../../../clients/pulumi/deployed.ts";
+import { readStackConfig } from "../../../clients/pulumi/readStackConfig.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
 import { dependencies } from "../../../package.json";
-import { temporaryFolder } from "../../support/folder";
-import { startCloudApi } from "../../support/program";
+import { temporaryFolder } from "../../support/folder.ts";
+import { startCloudApi } from "../../support/program.ts";
 
 /* Runs fixtures/userProgram.ts in the real engine, with stand-ins for the cloud. The tests build on each other. */
 
@@ -25,7 +25,7 @@ function write(path: string, text: string): void {
 
 before(async () => {
   api = await startCloudApi({ portSecurity: true }, []);
-  const fixture = (name: string): string => JSON.stringify(join(__dirname, "fixtures", name));
+  const fixture = (name: string): string => JSON.stringify(join(import.meta.dirname, "fixtures", name));
   for (const name of ["openstack", "command"] as const)
     write(
       `home/plugins/resource-${name}-v${dependencies[`@pulumi/${name}`]}/pulumi-resource-${name}`,

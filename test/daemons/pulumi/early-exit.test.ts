@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project";
-import { Stack } from "../../../clients/pulumi/stack";
-import { temporaryFolder } from "../../support/folder";
+import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 /** A user's program, which ends in the way that ENDING names. */
 const PROGRAM = `const pulumi = require("@pulumi/pulumi");

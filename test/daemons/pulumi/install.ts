@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, type ExecResult, execOrThrow } from "../../../clients/exec";
-import { PACKAGE_ROOT } from "../../../clients/project";
+import { exec, type ExecResult, execOrThrow } from "../../../clients/exec.ts";
+import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { allowScripts } from "../../../package.json";
 
 const NPM_TIMEOUT_MS = 1_800_000;

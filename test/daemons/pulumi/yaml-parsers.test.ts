@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { parseStackFile, readProjectFile, readStackFile } from "../../../core/config/readStackFile";
-import { Stack } from "../../../clients/pulumi/stack";
-import { scaledRunCount, fc } from "../../support/randomCases";
-import { temporaryFolder } from "../../support/folder";
+import { parseStackFile, readProjectFile, readStackFile } from "../../../core/config/readStackFile.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { scaledRunCount, fc } from "../../support/randomCases.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 /* `ha-cluster plan` parses the stack file itself, while `pulumi up` uses Pulumi's parser. The two must agree. */
 

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { quoteForShell } from "../../../core/base/shell";
-import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
-import type { StartedProcess } from "../../support/startProcess";
-import { parseBackupId, passwordOf } from "../backups/backupSite";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
-import { SOURCES } from "../imports/sources";
-import { ACCESS_FIXTURES } from "./fixtures";
-import { OperatorSite } from "./operatorSite";
+import { until } from "../../../clients/poll.ts";
+import { quoteForShell } from "../../../core/base/shell.ts";
+import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
+import type { StartedProcess } from "../../support/startProcess.ts";
+import { parseBackupId, passwordOf } from "../backups/backupSite.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
+import { SOURCES } from "../imports/sources.ts";
+import { ACCESS_FIXTURES } from "./fixtures.ts";
+import { OperatorSite } from "./operatorSite.ts";
 
 const [EXPORT, IMPORT, SQL] = ["export", "import --replace --yes", "sql"].map(
   (words) => `ha-cluster ${words} --stack dev`,

@@ -1,18 +1,18 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { buildPulumiEnvironment } from "../../../clients/pulumi/stack";
-import type { RecordedSshConnection } from "../../../core/state/inventory";
-import { getUrnName } from "../../../core/state/resources";
-import type { DatabaseNode } from "../../../core/tiers/database/cluster";
-import { type StartedProcess, startProcess } from "../../support/startProcess";
-import { stateOf } from "../../support/state";
-import { createCgroup, removeCgroup } from "../harness/cgroup";
-import type { Machine } from "../harness/machine";
-import { run, runSyncOrThrow, type ShellResult } from "../harness/shell";
-import type { Site } from "../harness/site";
-import { ImportSite } from "../imports/importSite";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
+import type { RecordedSshConnection } from "../../../core/state/inventory.ts";
+import { getUrnName } from "../../../core/state/resources.ts";
+import type { DatabaseNode } from "../../../core/tiers/database/cluster.ts";
+import { type StartedProcess, startProcess } from "../../support/startProcess.ts";
+import { stateOf } from "../../support/state.ts";
+import { createCgroup, removeCgroup } from "../harness/cgroup.ts";
+import type { Machine } from "../harness/machine.ts";
+import { run, runSyncOrThrow, type ShellResult } from "../harness/shell.ts";
+import type { Site } from "../harness/site.ts";
+import { ImportSite } from "../imports/importSite.ts";
 
 /**
  * A database cluster with sshd and a Pulumi state, for the real `ha-cluster` command. The command runs in the network
@@ -33,7 +33,7 @@ export class OperatorSite extends ImportSite {
     await super.build();
     const { cluster, folder } = this;
     runSyncOrThrow("mkdir", "-p", `${folder}/state`, `${folder}/bin`, `${folder}/dumps`);
-    runSyncOrThrow("ln", "-s", join(ROOT, "cli/bin.js"), `${folder}/bin/ha-cluster`);
+    runSyncOrThrow("ln", "-s", join(ROOT, "commands/bin.js"), `${folder}/bin/ha-cluster`);
     runSyncOrThrow("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", `${folder}/key`);
     writeFileSync(`${folder}/Pulumi.yaml`, "name: ha-cluster\nruntime: nodejs\n");
     await this.backupHost.mount(`${folder}/dumps`, "/dumps");

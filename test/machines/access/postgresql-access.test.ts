@@ -1,3 +1,3 @@
-import { accessCases } from "./cases";
+import { accessCases } from "./cases.ts";
 
 accessCases("postgresql");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { selectRestoreSource } from "../../../operations/backup/selectRestoreSource";
-import { waitForNextSecond } from "../../support/nextSecond";
-import type { BackupSite } from "./backupSite";
+import { selectRestoreSource } from "../../../commands/restore/selectRestoreSource.ts";
+import { waitForNextSecond } from "../../support/nextSecond.ts";
+import type { BackupSite } from "./backupSite.ts";
 
 /** Drops a table, and undoes that as `restore --at TIME --database blog` does. Needs a log chain, and the user `author`. */
 export async function assertDroppedTableIsRestored(site: BackupSite): Promise<void> {

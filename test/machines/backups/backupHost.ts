@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { Machine } from "../harness/machine";
-import type { ShellResult } from "../harness/shell";
-import type { Site } from "../harness/site";
-import { createFastResticKey } from "./createFastResticKey";
+import type { Machine } from "../harness/machine.ts";
+import type { ShellResult } from "../harness/shell.ts";
+import type { Site } from "../harness/site.ts";
+import { createFastResticKey } from "./createFastResticKey.ts";
 
 export const BACKUP_HOST_ADDRESS = "198.51.100.240";
 export const REPOSITORY = "/home/acme/backups";

@@ -1,24 +1,24 @@
-import { execOrThrow } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { type BackupSnapshot, listBackups } from "../../../operations/backup/list";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { type BackupSnapshot, listBackups } from "../../../commands/backup/list.ts";
 import {
   scopeNodesToDatabase,
   type BackupNode,
   type BackupNodes,
   queryBackupNodes,
-} from "../../../operations/backup/nodes";
-import { restoreFromBackup } from "../../../operations/backup/restore";
-import { until } from "../../../clients/poll";
-import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
-import type { RawStack } from "../../support/specs";
-import { getDatabaseEngine } from "../../../core/tiers/database/engines";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import type { ShellResult } from "../harness/shell";
-import type { Site } from "../harness/site";
-import { type Dialect, DIALECTS } from "./dialects";
-import { BackupHostFixture, PASSWORD, REPOSITORY } from "./backupHost";
+} from "../../../commands/backup/nodes.ts";
+import { restoreFromBackup } from "../../../commands/restore/restore.ts";
+import { until } from "../../../clients/poll.ts";
+import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/backupFiles.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { getDatabaseEngine } from "../../../core/tiers/database/engines.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import type { ShellResult } from "../harness/shell.ts";
+import type { Site } from "../harness/site.ts";
+import { type Dialect, DIALECTS } from "./dialects.ts";
+import { BackupHostFixture, PASSWORD, REPOSITORY } from "./backupHost.ts";
 
 const ALL_SERVERS = [0, 1, 2];
 
@@ -159,7 +159,7 @@ export class BackupSite extends BackupHostFixture {
     args: string,
     method = "dump",
   ): Promise<string> {
-    const pack = `git archive ${EARLIER_RELEASES[release]} core/scripts/push core/tiers/backup core/tiers/database | base64`;
+    const pack = `git archive ${EARLIER_RELEASES[release]} core/push/server core/tiers/backup core/tiers/database | base64`;
     // Before 0.3.0, the scripts sent no client certificate, which a new PostgreSQL cluster requires.
     const certificate = "/etc/patroni/ha-cluster-tls/node.pem";
     const script = `export PGSSLCERT=${certificate} PGSSLKEY=${certificate}

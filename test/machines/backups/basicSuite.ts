@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import { until } from "../../../clients/poll";
-import { assertDone, assertRefused } from "../harness/databases";
-import { ORDER_COUNT } from "./dialects";
-import { BACKUP_HOST_ADDRESS, REPOSITORY } from "./backupHost";
-import { parseBackupId, type BackupSite } from "./backupSite";
+import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
+import { until } from "../../../clients/poll.ts";
+import { assertDone, assertRefused } from "../harness/databases.ts";
+import { ORDER_COUNT } from "./dialects.ts";
+import { BACKUP_HOST_ADDRESS, REPOSITORY } from "./backupHost.ts";
+import { parseBackupId, type BackupSite } from "./backupSite.ts";
 
 /** Tests enabling backups on a running cluster, and restoring lost data. Each test builds on the previous one. */
 export function registerBasicBackupTests(backupSite: () => BackupSite): void {

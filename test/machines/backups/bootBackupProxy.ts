@@ -1,9 +1,9 @@
-import type { Plan } from "../../../core/plan/plan";
-import type { BackupSecrets } from "../../../core/tiers/backup/backup";
-import { renderDatabaseFiles, renderDatabaseSecretFiles } from "../../../core/tiers/database/render/files";
-import type { Machine } from "../harness/machine";
-import { assertDone } from "../harness/databases";
-import type { Site } from "../harness/site";
+import type { Plan } from "../../../core/plan/plan.ts";
+import type { BackupSecrets } from "../../../core/tiers/backup/backup.ts";
+import { renderDatabaseFiles, renderDatabaseSecretFiles } from "../../../core/tiers/database/render/databaseFiles.ts";
+import type { Machine } from "../harness/machine.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Site } from "../harness/site.ts";
 
 export async function installFiles(
   machine: Machine,

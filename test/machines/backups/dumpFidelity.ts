@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll";
-import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
-import { assertDone } from "../harness/databases";
-import { POSTGRESQL_VERSION } from "../harness/image";
-import { type BackupSite, parseBackupId } from "./backupSite";
+import { until } from "../../../clients/poll.ts";
+import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
+import { assertDone } from "../harness/databases.ts";
+import { POSTGRESQL_VERSION } from "../harness/image.ts";
+import { type BackupSite, parseBackupId } from "./backupSite.ts";
 
 /** Tests that a dump restores ordinary schemas unchanged, or warns. Needs an empty database with backups enabled. */
 export function registerDumpFidelityTests(engine: string, site: () => BackupSite): void {

@@ -1,9 +1,9 @@
 import { after, before } from "node:test";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
-import { BackupSite } from "./backupSite";
-import { registerDumpFidelityTests } from "./dumpFidelity";
-import { registerTestRestoreTests } from "./testRestores";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
+import { BackupSite } from "./backupSite.ts";
+import { registerDumpFidelityTests } from "./dumpFidelity.ts";
+import { registerTestRestoreTests } from "./testRestores.ts";
 
 /** Registers the tests of dump contents and scheduled test restores. @returns a getter for their cluster */
 export function registerDumpSuite(engine: string): () => BackupSite {

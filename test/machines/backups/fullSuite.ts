@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import { until } from "../../../clients/poll";
-import { DIALECTS } from "./dialects";
-import { registerBasicBackupTests } from "./basicSuite";
-import { assertBackupLeaksNoSecret, PASSWORD, REPOSITORY } from "./backupHost";
-import { daysAgo, parseBackupId, BackupSite } from "./backupSite";
-import { assertDone, assertRefused } from "../harness/databases";
-import { Site } from "../harness/site";
+import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
+import { until } from "../../../clients/poll.ts";
+import { DIALECTS } from "./dialects.ts";
+import { registerBasicBackupTests } from "./basicSuite.ts";
+import { assertBackupLeaksNoSecret, PASSWORD, REPOSITORY } from "./backupHost.ts";
+import { daysAgo, parseBackupId, BackupSite } from "./backupSite.ts";
+import { assertDone, assertRefused } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 const DUMP_TRAILER = "-- ha-cluster: this dump is whole\n";
 

@@ -1,3 +1,3 @@
-import { registerFullBackupSuite } from "./fullSuite";
+import { registerFullBackupSuite } from "./fullSuite.ts";
 
 registerFullBackupSuite("galera");

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll";
-import { requireNodeWithRole, runBackupCommand, scopeNodesToDatabase } from "../../../operations/backup/nodes";
-import { createPointInTimeBackup, listLogChains, listRecoveryGaps } from "../../../operations/backup/pointInTime";
-import { parseRecoveryGaps } from "../../../operations/backup/recoveryGaps";
-import { waitForNextSecond } from "../../support/nextSecond";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { type BackupSite, LOG_CHAIN_FILE } from "./backupSite";
-import { LOG_FIXTURES } from "./logFixtures";
+import { until } from "../../../clients/poll.ts";
+import { requireNodeWithRole, runBackupCommand, scopeNodesToDatabase } from "../../../commands/backup/nodes.ts";
+import { createPointInTimeBackup, listLogChains, listRecoveryGaps } from "../../../commands/backup/pointInTime.ts";
+import { parseRecoveryGaps } from "../../../commands/backup/recoveryGaps.ts";
+import { waitForNextSecond } from "../../support/nextSecond.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { type BackupSite, LOG_CHAIN_FILE } from "./backupSite.ts";
+import { LOG_FIXTURES } from "./logFixtures.ts";
 
 const WATCH_COMMAND = "systemctl start ha-cluster-backup-logs.service";
 

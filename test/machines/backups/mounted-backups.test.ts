@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import { temporaryFolder } from "../../support/folder";
-import { PASSWORD } from "./backupHost";
-import { BackupSite, DUMPS_ONLY } from "./backupSite";
-import { assertDone, assertRefused } from "../harness/databases";
-import { Site } from "../harness/site";
+import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { PASSWORD } from "./backupHost.ts";
+import { BackupSite, DUMPS_ONLY } from "./backupSite.ts";
+import { assertDone, assertRefused } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 const [MOUNT, PATH] = ["/mnt/backups", "/mnt/backups/acme"];
 const shared = temporaryFolder();

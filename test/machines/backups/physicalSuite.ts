@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll";
-import { type BackupNodes, requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
-import { restorePhysicalBackup } from "../../../operations/backup/restorePhysical";
-import { type RestoreSelection, selectRestoreSource } from "../../../operations/backup/selectRestoreSource";
-import { waitForNextSecond } from "../../support/nextSecond";
-import { WITH_WITNESS } from "../../support/specs";
-import { assertDone } from "../harness/databases";
-import { bootInternalBalancer } from "../harness/internalBalancer";
-import { PASSWORD } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
-import { BackupSite, daysAgo, LOG_CHAIN_FILE, parseBackupId, passwordOf } from "./backupSite";
-import { PHYSICAL_FIXTURES } from "./physicalFixtures";
+import { until } from "../../../clients/poll.ts";
+import { type BackupNodes, requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
+import { restorePhysicalBackup } from "../../../commands/restore/restorePhysical.ts";
+import { type RestoreSelection, selectRestoreSource } from "../../../commands/restore/selectRestoreSource.ts";
+import { waitForNextSecond } from "../../support/nextSecond.ts";
+import { WITH_WITNESS } from "../../support/specs.ts";
+import { assertDone } from "../harness/databases.ts";
+import { bootInternalBalancer } from "../harness/internalBalancer.ts";
+import { PASSWORD } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
+import { BackupSite, daysAgo, LOG_CHAIN_FILE, parseBackupId, passwordOf } from "./backupSite.ts";
+import { PHYSICAL_FIXTURES } from "./physicalFixtures.ts";
 
 const LOGIN_ERROR = /denied|locked|authentication failed|not permitted to log in/;
 

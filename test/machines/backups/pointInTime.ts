@@ -4,19 +4,19 @@ import {
   createPointInTimeBackup,
   listLogChains,
   describeRecoveryWindows,
-} from "../../../operations/backup/pointInTime";
-import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import { until } from "../../../clients/poll";
-import { countLostWrites } from "../../support/monitors/writes";
-import { databaseFaults } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
-import { assertDroppedTableIsRestored } from "./assertDroppedTableIsRestored";
-import { REPOSITORY } from "./backupHost";
-import { daysAgo, BackupSite, LOG_CHAIN_FILE, parseBackupId } from "./backupSite";
-import { waitForNextSecond } from "../../support/nextSecond";
-import { registerLogContinuityTests } from "./logContinuity";
-import { LOG_FIXTURES } from "./logFixtures";
+} from "../../../commands/backup/pointInTime.ts";
+import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
+import { until } from "../../../clients/poll.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { databaseFaults } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
+import { assertDroppedTableIsRestored } from "./assertDroppedTableIsRestored.ts";
+import { REPOSITORY } from "./backupHost.ts";
+import { daysAgo, BackupSite, LOG_CHAIN_FILE, parseBackupId } from "./backupSite.ts";
+import { waitForNextSecond } from "../../support/nextSecond.ts";
+import { registerLogContinuityTests } from "./logContinuity.ts";
+import { LOG_FIXTURES } from "./logFixtures.ts";
 
 /** Tests enabling log archiving on a running cluster, and point-in-time recovery. The tests build on each other. */
 export function registerPointInTimeTests(engine: string): void {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
-import { assertDone, assertRefused } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { run } from "../harness/shell";
-import { BACKUP_HOST_ADDRESS, PASSWORD } from "./backupHost";
-import { type BackupSite, DUMPS_ONLY } from "./backupSite";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
+import { assertDone, assertRefused } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { run } from "../harness/shell.ts";
+import { BACKUP_HOST_ADDRESS, PASSWORD } from "./backupHost.ts";
+import { type BackupSite, DUMPS_ONLY } from "./backupSite.ts";
 
 const ENDPOINT = `https://${BACKUP_HOST_ADDRESS}:8333`;
 const ACCESS_KEY = { accessKeyId: "TESTACCESSKEY", secretAccessKey: "the/secret+key=of$the-tests" };

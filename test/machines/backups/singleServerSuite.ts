@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { type RestoreSelection, selectRestoreSource } from "../../../operations/backup/selectRestoreSource";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
-import { ImportSite } from "../imports/importSite";
-import { PASSWORD, REPOSITORY } from "./backupHost";
-import { parseBackupId } from "./backupSite";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { type RestoreSelection, selectRestoreSource } from "../../../commands/restore/selectRestoreSource.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
+import { ImportSite } from "../imports/importSite.ts";
+import { PASSWORD, REPOSITORY } from "./backupHost.ts";
+import { parseBackupId } from "./backupSite.ts";
 
 const WIDE_COLUMNS = Array.from({ length: 60 }, (_, index) => `c${index} CHAR(200) CHARACTER SET latin1`).join();
 

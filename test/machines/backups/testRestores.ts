@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
-import { assertDone } from "../harness/databases";
-import type { BackupSite } from "./backupSite";
+import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { BackupSite } from "./backupSite.ts";
 
 const RESULT_FILE = "/var/lib/ha-cluster/backup/tests/tested-app";
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { selectLatestBackups } from "../../../operations/backup/list";
-import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import { onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
-import { until } from "../../../clients/poll";
-import { getDatabaseEngine } from "../../../core/tiers/database/engines";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
-import { passwordOf, BackupSite } from "./backupSite";
+import { selectLatestBackups } from "../../../commands/backup/list.ts";
+import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
+import { onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
+import { until } from "../../../clients/poll.ts";
+import { getDatabaseEngine } from "../../../core/tiers/database/engines.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
+import { passwordOf, BackupSite } from "./backupSite.ts";
 
 const DENIED = /denied|must be owner/;
 const LOCKED = /account is locked|not permitted to log in/;

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { buildImageArchive } from "../../support/container-images/buildImages";
-import type { RawStack } from "../../support/specs";
-import { addBalancerAddresses } from "../harness/apps";
-import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { findImage } from "../harness/image";
-import { installFakeNfs } from "../harness/installFakeNfs";
-import { run, type ShellResult } from "../harness/shell";
-import { Site } from "../harness/site";
-import { startLocalDatabase } from "../releases/localDatabase";
+import { until } from "../../../clients/poll.ts";
+import { buildImageArchive } from "../../support/container-images/buildImages.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { addBalancerAddresses } from "../harness/apps.ts";
+import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { findImage } from "../harness/image.ts";
+import { installFakeNfs } from "../harness/installFakeNfs.ts";
+import { run, type ShellResult } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
+import { startLocalDatabase } from "../releases/localDatabase.ts";
 
 const BUSYBOX = join(findImage("debian-13"), "bin/busybox");
 const BASE = `FROM scratch

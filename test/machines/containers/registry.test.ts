@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ROOT } from "../../../clients/lab/paths";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { buildImageArchive, type ExampleImage } from "../../support/container-images/buildImages";
-import type { RawStack } from "../../support/specs";
-import { findImage } from "../harness/image";
-import { RENDERED_VIPS } from "../harness/rendered";
-import { run } from "../harness/shell";
-import { REGISTRY, REGISTRY_DATABASE_URL, REGISTRY_PASSWORD, RegistrySite } from "./registrySite";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { buildImageArchive, type ExampleImage } from "../../support/container-images/buildImages.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { findImage } from "../harness/image.ts";
+import { RENDERED_VIPS } from "../harness/rendered.ts";
+import { run } from "../harness/shell.ts";
+import { REGISTRY, REGISTRY_DATABASE_URL, REGISTRY_PASSWORD, RegistrySite } from "./registrySite.ts";
 
 const SITE_URL = `http://${RENDERED_VIPS[0]!}`;
 

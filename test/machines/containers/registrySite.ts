@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { buildExampleImages, type ExampleImage } from "../../support/container-images/buildImages";
-import type { RawStack } from "../../support/specs";
-import { DeploySite, HA_CLUSTER } from "../harness/deploySite";
-import type { Machine } from "../harness/machine";
+import { buildExampleImages, type ExampleImage } from "../../support/container-images/buildImages.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
+import type { Machine } from "../harness/machine.ts";
 
 /** The machine with the registry and the database. */
 const SERVICES_ADDRESS = "198.51.100.240";

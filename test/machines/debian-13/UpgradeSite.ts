@@ -1,10 +1,10 @@
-import { rollBackUpgrade, upgradeDatabase } from "../../../operations/upgrade/upgradeDatabase";
-import { queryUpgradeNodes } from "../../../operations/upgrade/upgradeNodes";
-import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient";
-import type { RawStack } from "../../support/specs";
-import { BackupSite } from "../backups/backupSite";
-import { assertDone } from "../harness/databases";
-import type { Site } from "../harness/site";
+import { rollBackUpgrade, upgradeDatabase } from "../../../commands/upgrade-database/upgradeDatabase.ts";
+import { queryUpgradeNodes } from "../../../commands/upgrade-database/upgradeNodes.ts";
+import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { BackupSite } from "../backups/backupSite.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Site } from "../harness/site.ts";
 
 const STEP_TIMEOUT_SECONDS = 3600;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { allowBootstrap, assertDone, mainPid, waitUntilSynced } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
+import { allowBootstrap, assertDone, mainPid, waitUntilSynced } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: TestDatabaseCluster;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, after, before, test, type TestContext } from "node:test";
-import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import { createPointInTimeBackup } from "../../../operations/backup/pointInTime";
-import { waitForNextSecond } from "../../support/nextSecond";
-import { countLostWrites } from "../../support/monitors/writes";
-import { parseBackupId, BackupSite } from "../backups/backupSite";
-import { ALL_NODES, databaseFaults } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
+import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
+import { createPointInTimeBackup } from "../../../commands/backup/pointInTime.ts";
+import { waitForNextSecond } from "../../support/nextSecond.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { parseBackupId, BackupSite } from "../backups/backupSite.ts";
+import { ALL_NODES, databaseFaults } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 const [OLD, NEW] = ["debian-12", "debian-13"];
 

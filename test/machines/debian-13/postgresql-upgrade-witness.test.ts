@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { countLostWrites } from "../../support/monitors/writes";
-import { WITH_WITNESS } from "../../support/specs";
-import { Site } from "../harness/site";
-import { UpgradeSite } from "./UpgradeSite";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { WITH_WITNESS } from "../../support/specs.ts";
+import { Site } from "../harness/site.ts";
+import { UpgradeSite } from "./UpgradeSite.ts";
 
 const [FIRST, SECOND, WITNESS] = [0, 1, 2];
 

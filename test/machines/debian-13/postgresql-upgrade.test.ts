@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { requireNodeWithRole, runBackupCommand } from "../../../operations/backup/nodes";
-import { createPointInTimeBackup } from "../../../operations/backup/pointInTime";
-import { chooseBootstrapNode } from "../../../operations/backup/restorePhysical";
-import { countLostWrites } from "../../support/monitors/writes";
-import { waitForNextSecond } from "../../support/nextSecond";
-import { parseBackupId } from "../backups/backupSite";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
-import { UpgradeSite } from "./UpgradeSite";
+import { until } from "../../../clients/poll.ts";
+import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
+import { createPointInTimeBackup } from "../../../commands/backup/pointInTime.ts";
+import { chooseBootstrapNode } from "../../../commands/restore/restorePhysical.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { waitForNextSecond } from "../../support/nextSecond.ts";
+import { parseBackupId } from "../backups/backupSite.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
+import { UpgradeSite } from "./UpgradeSite.ts";
 
 const NEW_NODE = 0;
 const OLD_NODES = [1, 2];

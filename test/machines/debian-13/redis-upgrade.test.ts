@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll";
-import { countLostWrites } from "../../support/monitors/writes";
-import { assertDone } from "../harness/databases";
-import { RedisCluster } from "../harness/redis";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { assertDone } from "../harness/databases.ts";
+import { RedisCluster } from "../harness/redis.ts";
+import { Site } from "../harness/site.ts";
 
 const WRITES = [
   "SET text kept EX 86400",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll";
-import { groupFailures } from "../../../operations/traffic/summary";
-import { type DedicatedSite, IPV6_SETTINGS } from "../harness/dedicatedSite";
+import { until } from "../../../clients/poll.ts";
+import { groupFailures } from "../../../commands/drill/traffic/summary.ts";
+import { type DedicatedSite, IPV6_SETTINGS } from "../harness/dedicatedSite.ts";
 
 /** Adds IPv6 to a running cluster, and asserts that no IPv4 request fails meanwhile. Returns the number of requests. */
 export async function addIpv6(site: DedicatedSite): Promise<number> {

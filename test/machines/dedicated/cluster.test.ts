@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import type { ClusterStatus } from "../../../operations/status/status";
-import { RecordingReceivers } from "../../support/alertReceivers";
-import { DedicatedSite, GATEWAY } from "../harness/dedicatedSite";
-import { addIpv6 } from "./addIpv6";
+import { until } from "../../../clients/poll.ts";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import type { ClusterStatus } from "../../../commands/status/status.ts";
+import { RecordingReceivers } from "../../support/alertReceivers.ts";
+import { DedicatedSite, GATEWAY } from "../harness/dedicatedSite.ts";
+import { addIpv6 } from "./addIpv6.ts";
 
 /* One PostgreSQL cluster on nine dedicated hosts. Each test leaves it healthy, so that any can run alone. */
 

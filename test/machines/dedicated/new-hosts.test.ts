@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { fakeFingerprint } from "../../support/dedicatedHosts";
-import { DedicatedSite } from "../harness/dedicatedSite";
+import { fakeFingerprint } from "../../support/dedicatedHosts.ts";
+import { DedicatedSite } from "../harness/dedicatedSite.ts";
 
 /* The steps before the first push, with three of the nine hosts. */
 

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
+import { until } from "../../../clients/poll.ts";
 import {
   assertDone,
   balancerSecretsBundle,
   generateCertificate,
   listHeldVips,
   untilMaster,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { IPV4_ONLY, renderBalancerBundles } from "../harness/rendered";
-import { Site } from "../harness/site";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { IPV4_ONLY, renderBalancerBundles } from "../harness/rendered.ts";
+import { Site } from "../harness/site.ts";
 
 /* The scripts that only dedicated hosts run, on one load balancer. */
 

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { ROOT } from "../../../clients/lab/paths";
-import { buildAptArchive } from "../../cloud/examples/downloads";
-import { installPackage, packTarball } from "../../daemons/pulumi/install";
-import { DedicatedSite, GATEWAY } from "../harness/dedicatedSite";
-import { buildImage, findImage } from "../harness/image";
-import { addIpv6 } from "./addIpv6";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { buildAptArchive } from "../../cloud/examples/downloads.ts";
+import { installPackage, packTarball } from "../../daemons/pulumi/install.ts";
+import { DedicatedSite, GATEWAY } from "../harness/dedicatedSite.ts";
+import { buildImage, findImage } from "../harness/image.ts";
+import { addIpv6 } from "./addIpv6.ts";
 
 /* Follows docs/dedicated-hosts.md with the installed package, its unedited stack file, and an image like Debian's. */
 
@@ -16,7 +16,7 @@ let site: DedicatedSite;
 
 before(async () => {
   await buildImage(IMAGE);
-  const packages = readFileSync(join(ROOT, "lab/image/packages.txt"), "utf8").match(/^[^#\s]+/gm)!;
+  const packages = readFileSync(join(ROOT, "dev/lab/image/packages.txt"), "utf8").match(/^[^#\s]+/gm)!;
   const archive = await buildAptArchive(packages, findImage(IMAGE));
   site = new DedicatedSite(findImage(IMAGE));
   site.serve("python3", "-m", "http.server", "--bind", GATEWAY.ipv4, "--directory", archive, "8010");

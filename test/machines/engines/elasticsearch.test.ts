@@ -1,5 +1,5 @@
-import { storeFaults } from "../harness/store-faults";
-import { setUpVendorStore } from "../harness/vendor-stores";
+import { storeFaults } from "../harness/store-faults.ts";
+import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 const { store } = setUpVendorStore("elasticsearch", { downAfter: 15_000 });
 

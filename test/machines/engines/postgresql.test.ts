@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { databaseFaults } from "../harness/database-faults";
-import { PostgresCluster } from "../harness/postgresql";
-import { Site } from "../harness/site";
+import { databaseFaults } from "../harness/database-faults.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { Site } from "../harness/site.ts";
 
 test("when the PostgreSQL primary loses power, writes continue, none is lost, and the server rejoins", async (t) => {
   const site = Site.open({ image: "debian-12" }); // the long tests run Debian 13

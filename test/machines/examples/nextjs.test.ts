@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { RENDERED_VIPS } from "../harness/rendered";
-import { NextjsSite } from "./nextjsSite";
+import { RENDERED_VIPS } from "../harness/rendered.ts";
+import { NextjsSite } from "./nextjsSite.ts";
 
 const SITE_URL = `http://${RENDERED_VIPS[0]!}`;
 const POSTS = 100;

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { ROOT } from "../../../clients/lab/paths";
-import { buildAptArchive, EXAMPLES_RELEASE } from "../../cloud/examples/downloads";
-import { buildNpmRegistry } from "../../cloud/examples/npmRegistry";
-import { mountAptArchive } from "../../cloud/examples/packageMirror";
-import type { RawStack } from "../../support/specs";
-import { DeploySite, HA_CLUSTER } from "../harness/deploySite";
-import { findImage } from "../harness/image";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { buildAptArchive, EXAMPLES_RELEASE } from "../../cloud/examples/downloads.ts";
+import { buildNpmRegistry } from "../../cloud/examples/npmRegistry.ts";
+import { mountAptArchive } from "../../cloud/examples/packageMirror.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
+import { findImage } from "../harness/image.ts";
 
 const EXAMPLE = join(ROOT, "docs", "examples", "nextjs");
 /** The machine with the database and the npm registry. */

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll";
-import { snapshotHosts } from "../harness/footprint";
-import { ExistingHosts, planExistingHosts, VIP } from "../harness/hosts";
-import { Pebble, PEBBLE_DIRECTORY } from "../harness/pebble";
-import { HOST_RELEASE } from "../harness/image";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { snapshotHosts } from "../harness/footprint.ts";
+import { ExistingHosts, planExistingHosts, VIP } from "../harness/hosts.ts";
+import { Pebble, PEBBLE_DIRECTORY } from "../harness/pebble.ts";
+import { HOST_RELEASE } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 /** A CDN on the CA's machine, which redirects every HTTP request to HTTPS. */
 const CDN_ADDRESS = new URL(PEBBLE_DIRECTORY).hostname;

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Plan, PlannedLoadBalancer } from "../../../core/plan/plan";
-import { until } from "../../../clients/poll";
-import { Traffic } from "../../../operations/traffic/traffic";
-import { renderBalancerAdoptionSettings } from "../../../core/render/existing";
+import type { Plan, PlannedLoadBalancer } from "../../../core/plan/plan.ts";
+import { until } from "../../../clients/poll.ts";
+import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
+import { renderBalancerAdoptionSettings } from "../../../core/hosts/render/existing.ts";
 import {
   hostSnapshotScript,
   renderHandwrittenHaproxy,
   renderHandwrittenKeepalived,
-} from "../../support/handwrittenConfigs";
-import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../support/vipMoves";
-import { ExistingHosts, planExistingHosts, INTERNAL_VIP, HOST_NUMBERS, PASSWORD, VIP } from "../harness/hosts";
-import { ExternalClient } from "../harness/load-balancers";
-import { runSyncOrThrow } from "../harness/shell";
-import { HOST_RELEASE } from "../harness/image";
-import { Site } from "../harness/site";
+} from "../../support/handwrittenConfigs.ts";
+import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../support/vipMoves.ts";
+import { ExistingHosts, planExistingHosts, INTERNAL_VIP, HOST_NUMBERS, PASSWORD, VIP } from "../harness/hosts.ts";
+import { ExternalClient } from "../harness/load-balancers.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { HOST_RELEASE } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 const ORIGINAL_SETTINGS = {
   vip: VIP.ipv4,

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { snapshotHosts } from "../harness/footprint";
-import { until } from "../../../clients/poll";
-import { bareImage, HOST_RELEASE } from "../harness/image";
-import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppHostAdoptionSettings } from "../../../core/tiers/app/render/adoption";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
-import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
-import { allowSampleApp } from "../harness/apps";
-import { assertDone } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { runSyncOrThrow, type ShellResult, run } from "../harness/shell";
-import { Site } from "../harness/site";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { snapshotHosts } from "../harness/footprint.ts";
+import { until } from "../../../clients/poll.ts";
+import { bareImage, HOST_RELEASE } from "../harness/image.ts";
+import { createPlan, type PlannedAppServer } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderAppHostAdoptionSettings } from "../../../core/tiers/app/render/adoption.ts";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
+import { appHost, stackOnExistingHosts, specOf } from "../../support/specs.ts";
+import { allowSampleApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { runSyncOrThrow, type ShellResult, run } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 const SECRET = "a secret of the application";
 /** The address of a machine outside the group. */

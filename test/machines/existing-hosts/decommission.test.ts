@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import { until } from "../../../clients/poll";
-import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "../harness/application";
-import { bootDatabases, databaseFiles, databaseSecrets, DATABASE_OCTETS, allowBootstrap } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { HOST_RELEASE } from "../harness/image";
-import { Site } from "../harness/site";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { until } from "../../../clients/poll.ts";
+import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "../harness/application.ts";
+import { bootDatabases, databaseFiles, databaseSecrets, DATABASE_OCTETS, allowBootstrap } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { HOST_RELEASE } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 /* Takes database and application servers out of service, for decommissioning or updates, and back into service. */
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { ExistingHosts, planExistingHosts, INTERNAL_VIP, VIP } from "../harness/hosts";
-import { snapshotHosts } from "../harness/footprint";
-import { bareImage } from "../harness/image";
-import { ExternalClient } from "../harness/load-balancers";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { ExistingHosts, planExistingHosts, INTERNAL_VIP, VIP } from "../harness/hosts.ts";
+import { snapshotHosts } from "../harness/footprint.ts";
+import { bareImage } from "../harness/image.ts";
+import { ExternalClient } from "../harness/load-balancers.ts";
+import { Site } from "../harness/site.ts";
 
 const planned = planExistingHosts(false);
 /** Two of the three load balancers are enough for this test. */

@@ -1,24 +1,24 @@
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
-import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { Stack } from "../../../clients/pulumi/stack";
-import { StackFile } from "../../../harness/stackFile";
-import { temporaryFolder } from "../../support/folder";
-import { writeRelease } from "../../support/sampleReleases";
-import { startProcess } from "../../support/startProcess";
-import { HA_CLUSTER } from "../harness/deploySite";
-import { HOST_RELEASE } from "../harness/image";
-import { ExternalClient } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { runSyncOrThrow } from "../harness/shell";
-import { Site } from "../harness/site";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { StackFile } from "../../../dev/harness/stackFile.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { writeRelease } from "../../support/sampleReleases.ts";
+import { startProcess } from "../../support/startProcess.ts";
+import { HA_CLUSTER } from "../harness/deploySite.ts";
+import { HOST_RELEASE } from "../harness/image.ts";
+import { ExternalClient } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 // Runs the real `pulumi up` against a group of two servers, of which one or both are out of rotation.
 

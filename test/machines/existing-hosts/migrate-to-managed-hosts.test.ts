@@ -3,24 +3,24 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
-import { exec, execOrThrow } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { StackFile } from "../../../harness/stackFile";
-import { until } from "../../../clients/poll";
-import { Stack } from "../../../clients/pulumi/stack";
-import { Traffic } from "../../../operations/traffic/traffic";
-import { temporaryFolder } from "../../support/folder";
+import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { StackFile } from "../../../dev/harness/stackFile.ts";
+import { until } from "../../../clients/poll.ts";
+import { Stack } from "../../../clients/pulumi/stack.ts";
+import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 import {
   parseLostRuleDigests,
   renderHandwrittenHaproxy,
   renderHandwrittenKeepalived,
-} from "../../support/handwrittenConfigs";
-import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../support/vipMoves";
-import { ExternalClient } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { runSyncOrThrow } from "../harness/shell";
-import { HOST_RELEASE } from "../harness/image";
-import { Site } from "../harness/site";
+} from "../../support/handwrittenConfigs.ts";
+import { assertOnlyVipMoveResets, MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../support/vipMoves.ts";
+import { ExternalClient } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { HOST_RELEASE } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 /*
  * Moves a group behind existing load balancers from unmanaged addresses to managed hosts, and back. Uses the real
@@ -177,7 +177,7 @@ async function pulumi(command: string, file: string): Promise<void> {
 /** Runs an ha-cluster command in the client's network namespace. */
 async function cli(command: "preflight" | "verify", file: string): Promise<string> {
   const place = ["--stack", "hosts", "--config-file", join(folder.path, `${file}.yaml`), "--json"];
-  const [program, args] = client.wrapCommand(process.execPath, "--import", "tsx", "cli/main.ts", command, ...place);
+  const [program, args] = client.wrapCommand(process.execPath, "--import", "tsx", "commands/main.ts", command, ...place);
   const { stdout, stderr } = await exec(program, args, { cwd: ROOT, env: stack.env });
   assert.match(stdout, /^[[{]/, stderr);
   return stdout;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll";
-import { replaceOrThrow } from "../harness/bundles";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
-import { bootClient, SqlSession } from "../harness/sql-sessions";
+import { until } from "../../../clients/poll.ts";
+import { replaceOrThrow } from "../harness/bundles.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
+import { bootClient, SqlSession } from "../harness/sql-sessions.ts";
 
 const ENGINES = {
   galera: { operator: "mariadb -N app", sleep: "SLEEP", process: "mariadbd" },

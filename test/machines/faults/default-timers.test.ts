@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { countLostWrites, MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes";
-import { databaseFaults } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { PostgresCluster } from "../harness/postgresql";
-import { RedisCluster } from "../harness/redis";
-import { Site } from "../harness/site";
+import { countLostWrites, MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes.ts";
+import { databaseFaults } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { RedisCluster } from "../harness/redis.ts";
+import { Site } from "../harness/site.ts";
 
 /* Each cluster starts with the short timers of release 1ccc81ab, and then moves to the defaults, as in an upgrade. */
 

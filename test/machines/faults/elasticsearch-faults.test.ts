@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll";
-import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
-import { countLostWrites } from "../../support/monitors/writes";
-import { otherNodes } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import { assertFlushed, COMMITS } from "../harness/disks";
-import { storeFaults } from "../harness/store-faults";
-import { queryElasticsearch } from "../../support/vendor-packages/queries";
-import { setUpVendorStore } from "../harness/vendor-stores";
+import { until } from "../../../clients/poll.ts";
+import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { otherNodes } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import { assertFlushed, COMMITS } from "../harness/disks.ts";
+import { storeFaults } from "../harness/store-faults.ts";
+import { queryElasticsearch } from "../../support/vendor-packages/queries.ts";
+import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 const { store } = setUpVendorStore("elasticsearch");
 const sendRequest = (request: string) => queryElasticsearch(store().runAsClient, request);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { countLostWrites } from "../../support/monitors/writes";
-import { assertFlushed, COMMITS } from "../harness/disks";
-import { storeFaults } from "../harness/store-faults";
-import { queryMongodb } from "../../support/vendor-packages/queries";
-import { setUpVendorStore } from "../harness/vendor-stores";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { assertFlushed, COMMITS } from "../harness/disks.ts";
+import { storeFaults } from "../harness/store-faults.ts";
+import { queryMongodb } from "../../support/vendor-packages/queries.ts";
+import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 const { store } = setUpVendorStore("mongodb", { downAfter: 2000 });
 const { cut, uncut, testAllFaults, testFullDisk } = storeFaults(store, "the writer", () => store().waitForWriter());

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { testRollingUpdates } from "../harness/updates";
-import { assertFlushed, COMMITS } from "../harness/disks";
-import { storeFaults } from "../harness/store-faults";
-import { countLostWrites, MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { RedisCluster } from "../harness/redis";
-import { Site } from "../harness/site";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
+import { until } from "../../../clients/poll.ts";
+import { testRollingUpdates } from "../harness/updates.ts";
+import { assertFlushed, COMMITS } from "../harness/disks.ts";
+import { storeFaults } from "../harness/store-faults.ts";
+import { countLostWrites, MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { RedisCluster } from "../harness/redis.ts";
+import { Site } from "../harness/site.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
 
 let site: Site;
 let redis: RedisCluster;

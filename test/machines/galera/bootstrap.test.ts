@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { replaceOrThrow } from "../harness/bundles";
+import { until } from "../../../clients/poll.ts";
+import { replaceOrThrow } from "../harness/bundles.ts";
 import {
   internalAddress,
   assertDone,
@@ -19,9 +19,9 @@ import {
   pushDatabase,
   waitUntilSynced,
   insertTestRows,
-} from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+} from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let databases: [Machine, Machine, Machine];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
+import { until } from "../../../clients/poll.ts";
 import {
   assertDone,
   bootDatabases,
@@ -15,9 +15,9 @@ import {
   countRowsStandalone,
   waitUntilSynced,
   insertTestRows,
-} from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+} from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let first: Machine, second: Machine, third: Machine;

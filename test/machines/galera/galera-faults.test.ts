@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { assertFlushed, COMMITS } from "../harness/disks";
-import { testRollingUpdates } from "../harness/updates";
-import { until } from "../../../clients/poll";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
+import { assertFlushed, COMMITS } from "../harness/disks.ts";
+import { testRollingUpdates } from "../harness/updates.ts";
+import { until } from "../../../clients/poll.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: TestDatabaseCluster;

@@ -1,4 +1,4 @@
-import { testFullDisks } from "../harness/fullDiskSuite";
+import { testFullDisks } from "../harness/fullDiskSuite.ts";
 
 testFullDisks({
   engine: "galera",

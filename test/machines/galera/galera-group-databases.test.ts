@@ -1,3 +1,3 @@
-import { registerGroupDatabaseTests } from "../backups/registerGroupDatabaseTests";
+import { registerGroupDatabaseTests } from "../backups/registerGroupDatabaseTests.ts";
 
 registerGroupDatabaseTests("galera");

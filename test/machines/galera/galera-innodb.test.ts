@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { parseBackupId, BackupSite } from "../backups/backupSite";
-import { assertDone, mainPid } from "../harness/databases";
-import { Site } from "../harness/site";
+import { parseBackupId, BackupSite } from "../backups/backupSite.ts";
+import { assertDone, mainPid } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let world: BackupSite;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults";
-import { assertDone, readUnitJournal } from "../harness/databases";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
+import { until } from "../../../clients/poll.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults.ts";
+import { assertDone, readUnitJournal } from "../harness/databases.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
 
 let site: Site;
 let cluster: TestDatabaseCluster;

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { galera } from "../../../core/tiers/database/galera/galera";
-import { parseServerUpdateStatus } from "../../../operations/patch/facts";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES } from "../harness/database-faults";
+import { until } from "../../../clients/poll.ts";
+import { galera } from "../../../core/tiers/database/galera/galera.ts";
+import { parseServerUpdateStatus } from "../../../commands/patch/facts.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES } from "../harness/database-faults.ts";
 import {
   collectDatabaseMetrics,
   fakeMemory,
   readSlowQueryLog,
   waitForSlowQuery,
-} from "../harness/databaseObservations";
-import { assertDone, mainPid } from "../harness/databases";
-import { SMALL_MARIADB_FILE } from "../harness/machine";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
+} from "../harness/databaseObservations.ts";
+import { assertDone, mainPid } from "../harness/databases.ts";
+import { SMALL_MARIADB_FILE } from "../harness/machine.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: TestDatabaseCluster;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
+import { until } from "../../../clients/poll.ts";
 import {
   assertDone,
   bootDatabases,
@@ -13,10 +13,10 @@ import {
   pushDatabase,
   waitUntilSynced,
   insertTestRows,
-} from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { runSyncOrThrow, type ShellResult } from "../harness/shell";
-import { Site } from "../harness/site";
+} from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { runSyncOrThrow, type ShellResult } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let donor: Machine, joiner: Machine, third: Machine;

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
-import { galera } from "../../../core/tiers/database/galera/galera";
-import { until } from "../../../clients/poll";
-import { ALL_NODES, databaseFaults } from "../harness/database-faults";
-import { replaceOrThrow } from "../harness/bundles";
-import { assertDone, mainPid } from "../harness/databases";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
+import { readScript, onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
+import { galera } from "../../../core/tiers/database/galera/galera.ts";
+import { until } from "../../../clients/poll.ts";
+import { ALL_NODES, databaseFaults } from "../harness/database-faults.ts";
+import { replaceOrThrow } from "../harness/bundles.ts";
+import { assertDone, mainPid } from "../harness/databases.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
 
 let site: Site;
 let cluster: TestDatabaseCluster;

@@ -4,23 +4,23 @@ import {
   parseServerStatuses,
   SHOW_BACKENDS_COMMAND,
   buildShowDatabaseWriterCommand,
-} from "../../../clients/haproxyStats";
-import { until } from "../../../clients/poll";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { SlowAppServer } from "../harness/app";
-import { assertDone } from "../harness/databases";
+} from "../../../clients/haproxyStats.ts";
+import { until } from "../../../clients/poll.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { SlowAppServer } from "../harness/app.ts";
+import { assertDone } from "../harness/databases.ts";
 import {
   ensureInitialMaster,
   generateCertificate,
   balancerSecretsBundle,
   listHeldVips,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { RENDERED_APP_ADDRESS, RENDERED_VIPS } from "../harness/rendered";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
-import { bootClient, sqlCommand, SqlSession } from "../harness/sql-sessions";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS } from "../harness/rendered.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
+import { bootClient, sqlCommand, SqlSession } from "../harness/sql-sessions.ts";
 
 /** Positions in a rollout. */
 const [DC3, DC2, DC1] = [0, 1, 2];

@@ -1,8 +1,8 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { join } from "node:path";
-import type { Site } from "./site";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { runSyncOrThrow } from "./shell";
+import type { Site } from "./site.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { runSyncOrThrow } from "./shell.ts";
 
 export const APP_ADDRESS = "198.51.100.210";
 
@@ -15,7 +15,7 @@ export class SlowAppServer {
     const namespace = site.addNamespace("app", ["internal"]);
     for (const address of [at, ...others])
       runSyncOrThrow("ip", "-n", namespace, "address", "add", `${address}/26`, "dev", "eth0");
-    const script = ["--require", TYPESCRIPT_LOADER, join(__dirname, "slow-app.ts")];
+    const script = ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "slow-app.ts")];
     // The child exits when its standard input closes, so it never outlives the tests.
     const child = spawn("ip", ["netns", "exec", namespace, process.execPath, ...script], {
       stdio: ["pipe", "pipe", "inherit"],

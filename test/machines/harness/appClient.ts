@@ -2,11 +2,11 @@
 // stack. FOLDER/access describes the servers. REQUEST is JSON: the arguments for exec, or the options for logs.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { runCommand } from "../../../cli/runCommand";
-import type { AppServerAccess } from "../../../operations/app/appServerAccess";
-import { execInApp } from "../../../operations/app/execInApp";
-import { printAppLogs } from "../../../operations/app/printAppLogs";
-import { type AccessLogOptions, printAccessLogs } from "../../../operations/logs/printAccessLogs";
+import { runCommand } from "../../../commands/runCommand.ts";
+import type { AppServerAccess } from "../../../commands/shared/appServerAccess.ts";
+import { execInApp } from "../../../commands/exec/execInApp.ts";
+import { printAppLogs } from "../../../commands/logs/printAppLogs.ts";
+import { type AccessLogOptions, printAccessLogs } from "../../../commands/logs/printAccessLogs.ts";
 
 const [folder = "", json = ""] = process.argv.slice(2);
 const access = JSON.parse(readFileSync(join(folder, "access"), "utf8")) as AppServerAccess;

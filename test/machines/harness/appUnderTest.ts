@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { readReleases } from "../../../clients/readReleases";
-import { planAppGroupSettings } from "../../../core/plan/existing";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
-import { renderSharedFolderFiles } from "../../../core/tiers/app/render/sharedFolders";
-import { mountAptArchive } from "../../cloud/examples/packageMirror";
-import { temporaryFolder } from "../../support/folder";
-import { dualStack, type RawStack, specOf } from "../../support/specs";
-import { allowSampleApp, type App, APP_GROUP, appFiles, bootApp } from "./apps";
-import { assertDone } from "./databases";
-import type { Machine } from "./machine";
-import { uploadRelease } from "./releases";
-import type { ShellResult } from "./shell";
-import type { Site } from "./site";
+import { readReleases } from "../../../clients/readReleases.ts";
+import { planAppGroupSettings } from "../../../core/hosts/plan/existing.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
+import { renderSharedFolderFiles } from "../../../core/tiers/app/render/sharedFolders.ts";
+import { mountAptArchive } from "../../cloud/examples/packageMirror.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { dualStack, type RawStack, specOf } from "../../support/specs.ts";
+import { allowSampleApp, type App, APP_GROUP, appFiles, bootApp } from "./apps.ts";
+import { assertDone } from "./databases.ts";
+import type { Machine } from "./machine.ts";
+import { uploadRelease } from "./releases.ts";
+import type { ShellResult } from "./shell.ts";
+import type { Site } from "./site.ts";
 
 const NOTHING_DEPLOYED = { servers: [], releases: {}, uploadedReleases: {} };
 

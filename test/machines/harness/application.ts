@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { internalAddress } from "./databases";
-import { allowSampleApp } from "./apps";
-import { until } from "../../../clients/poll";
-import { python } from "../../../core/tiers/app/python/python";
-import { renderFixture, readSampleApp } from "./bundles";
-import type { Machine } from "./machine";
-import type { ShellResult } from "./shell";
-import type { Site } from "./site";
+import { internalAddress } from "./databases.ts";
+import { allowSampleApp } from "./apps.ts";
+import { until } from "../../../clients/poll.ts";
+import { python } from "../../../core/tiers/app/python/python.ts";
+import { renderFixture, readSampleApp } from "./bundles.ts";
+import type { Machine } from "./machine.ts";
+import type { ShellResult } from "./shell.ts";
+import type { Site } from "./site.ts";
 
 /** Contains characters that are special in SQL strings, shells and sed expressions. */
 export const PASSWORD = `Pass'word"$&\\7`;

@@ -1,12 +1,12 @@
-import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
-import type { ConfigFile } from "../../../core/base/file";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
-import { dualStack, specOf } from "../../support/specs";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import type { Machine } from "./machine";
-import { runSyncOrThrow, type ShellResult } from "./shell";
-import type { Site } from "./site";
+import { createPlan, type PlannedAppServer } from "../../../core/plan/plan.ts";
+import type { ConfigFile } from "../../../core/base/file.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import type { Machine } from "./machine.ts";
+import { runSyncOrThrow, type ShellResult } from "./shell.ts";
+import type { Site } from "./site.ts";
 
 const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
 // Set after validation, because the test network is smaller than a stack file allows.

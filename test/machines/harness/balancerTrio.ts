@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll";
-import { FAULT_DIRECTORY, type FaultScripts } from "../../../operations/faults/unit";
-import { SlowAppServer } from "./app";
-import { assertDone, balancerSecretsBundle, generateCertificate, listHeldVips, untilMaster } from "./load-balancers";
-import type { Machine } from "./machine";
-import { EXTERNAL, RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./rendered";
-import { run, runSyncOrThrow } from "./shell";
-import type { Site } from "./site";
+import { until } from "../../../clients/poll.ts";
+import { FAULT_DIRECTORY, type FaultScripts } from "../../../commands/drill/faults/unit.ts";
+import { SlowAppServer } from "./app.ts";
+import { assertDone, balancerSecretsBundle, generateCertificate, listHeldVips, untilMaster } from "./load-balancers.ts";
+import type { Machine } from "./machine.ts";
+import { EXTERNAL, RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "./rendered.ts";
+import { run, runSyncOrThrow } from "./shell.ts";
+import type { Site } from "./site.ts";
 
 /** The client's addresses are outside the load balancers' networks, so its traffic needs the gateway. */
 const REQUESTS = [

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import type { Role } from "../../../core/plan/servers";
-import { type Scripts, selectScriptsForRole } from "../../../core/render/scripts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import type { Role } from "../../../core/plan/servers.ts";
+import { type Scripts, selectScriptsForRole } from "../../../core/push/render/scripts.ts";
 
-const FIXTURES = join(__dirname, "../fixtures");
+const FIXTURES = join(import.meta.dirname, "../fixtures");
 
 /** Returns the scripts that a server of this role has in /opt/ha-cluster, by file name. */
 export function readScripts(role: Role, tier?: string): Scripts {

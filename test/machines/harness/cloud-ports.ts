@@ -1,5 +1,5 @@
-import { runSyncOrThrow } from "./shell";
-import type { Network, Site } from "./site";
+import { runSyncOrThrow } from "./shell.ts";
+import type { Network, Site } from "./site.ts";
 
 /** A cloud's internal network is tunneled, which reduces its MTU. */
 const INTERNAL_MTU = "1450";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { countLostWrites } from "../../support/monitors/writes";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
-import { assertDone } from "./databases";
-import type { TestDatabaseCluster } from "./rendered-databases";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
+import { assertDone } from "./databases.ts";
+import type { TestDatabaseCluster } from "./rendered-databases.ts";
 
 /** A fault to inject. Both callbacks receive the index of the target server. */
 export interface DatabaseFault {

@@ -1,9 +1,9 @@
-import { until } from "../../../clients/poll";
-import type { DatabaseEngine } from "../../../core/tiers/database/engine";
-import { readSlowQueries } from "../../../operations/logs/printSlowQueries";
-import { assertDone } from "./databases";
-import type { Machine } from "./machine";
-import type { TestDatabaseCluster } from "./rendered-databases";
+import { until } from "../../../clients/poll.ts";
+import type { DatabaseEngine } from "../../../core/tiers/database/engine.ts";
+import { readSlowQueries } from "../../../commands/logs/printSlowQueries.ts";
+import { assertDone } from "./databases.ts";
+import type { Machine } from "./machine.ts";
+import type { TestDatabaseCluster } from "./rendered-databases.ts";
 
 /** Changes the memory size that a database server's scripts read. */
 export async function fakeMemory(server: Machine, gib: number): Promise<void> {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll";
-import { renderFixture } from "./bundles";
-import type { Machine } from "./machine";
-import type { ShellResult } from "./shell";
-import type { Site } from "./site";
+import { until } from "../../../clients/poll.ts";
+import { renderFixture } from "./bundles.ts";
+import type { Machine } from "./machine.ts";
+import type { ShellResult } from "./shell.ts";
+import type { Site } from "./site.ts";
 
 /** The last address octets of db1, db2 and db3. The last node bootstraps the cluster. */
 export const DATABASE_OCTETS = [211, 212, 213] as const;

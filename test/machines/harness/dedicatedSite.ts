@@ -3,16 +3,16 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import "../../../harness/isolateEnvironment";
-import { exec } from "../../../clients/exec";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
-import { buildPulumiEnvironment } from "../../../clients/pulumi/stack";
-import type { HostInstallation } from "../../../core/render/hostInstallation";
-import { Traffic } from "../../../operations/traffic/traffic";
-import { findImage } from "./image";
-import { Machine } from "./machine";
-import { run, runSyncOrThrow, type ShellResult } from "./shell";
-import { Site } from "./site";
+import "../../../dev/harness/isolateEnvironment.ts";
+import { exec } from "../../../clients/exec.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
+import type { HostInstallation } from "../../../core/hosts/render/hostInstallation.ts";
+import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
+import { findImage } from "./image.ts";
+import { Machine } from "./machine.ts";
+import { run, runSyncOrThrow, type ShellResult } from "./shell.ts";
+import { Site } from "./site.ts";
 
 /** The addresses of the stack file that `init --dedicated` writes. */
 export const GATEWAY = { ipv4: "203.0.113.1", ipv6: "2001:db8:45::1" };
@@ -154,7 +154,7 @@ export class DedicatedSite {
   }
 
   private get cliPath(): string {
-    return this.isPackageInstalled ? join(this.project, "node_modules/.bin/ha-cluster") : join(ROOT, "cli/bin.js");
+    return this.isPackageInstalled ? join(this.project, "node_modules/.bin/ha-cluster") : join(ROOT, "commands/bin.js");
   }
 
   /** A checkout is its own Pulumi project. */

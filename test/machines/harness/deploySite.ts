@@ -1,24 +1,24 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, type ExecOptions, type ExecResult } from "../../../clients/exec";
-import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
-import { ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import type { ConfigFile } from "../../../core/base/file";
-import { createPlan, type Plan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles } from "../../../core/tiers/app/render/server";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import type { DeployTarget } from "../../../operations/deploy/deployTarget";
-import { temporaryFolder } from "../../support/folder";
-import { SAMPLES } from "../../support/samples";
-import type { RawStack } from "../../support/specs";
-import { allowSampleApp, bootApp, pushApp } from "./apps";
-import { assertDone, balancerSecretsBundle, ExternalClient, generateCertificate } from "./load-balancers";
-import type { Machine } from "./machine";
-import { testNetworkSpec } from "./rendered";
-import { runSyncOrThrow } from "./shell";
-import { Site } from "./site";
+import { exec, type ExecOptions, type ExecResult } from "../../../clients/exec.ts";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import type { ConfigFile } from "../../../core/base/file.ts";
+import { createPlan, type Plan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import type { DeployTarget } from "../../../commands/deploy/deployTarget.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { SAMPLES } from "../../support/samples.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { allowSampleApp, bootApp, pushApp } from "./apps.ts";
+import { assertDone, balancerSecretsBundle, ExternalClient, generateCertificate } from "./load-balancers.ts";
+import type { Machine } from "./machine.ts";
+import { testNetworkSpec } from "./rendered.ts";
+import { runSyncOrThrow } from "./shell.ts";
+import { Site } from "./site.ts";
 
 /** A load balancer, a group with deploy keys, and a developer's folder with those keys and the target file. */
 export class DeploySite {
@@ -132,7 +132,7 @@ export class DeploySite {
   }
 }
 
-export const HA_CLUSTER = [process.execPath, join(ROOT, "cli/bin.js")];
+export const HA_CLUSTER = [process.execPath, join(ROOT, "commands/bin.js")];
 
 async function startSshd(machine: Machine, address: string): Promise<DeployTarget["servers"][number]> {
   const hostKey = await machine.output(`set -e

@@ -1,5 +1,5 @@
 import { afterEach } from "node:test";
-import type { Machine } from "./machine";
+import type { Machine } from "./machine.ts";
 
 /** Prints the VRRP state changes and systemd unit failures of the last two minutes. */
 const RECENT_EVENTS_SCRIPT = `journalctl -q -o short-precise --no-hostname --since -2min |

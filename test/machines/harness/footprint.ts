@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Machine } from "./machine";
+import type { Machine } from "./machine.ts";
 
 /** Paths that change on any running host or with any use of apt, and the scripts that the harness installs. */
 const IGNORED_PATHS = [

@@ -1,7 +1,7 @@
-import { type Ip, parseIp } from "../../../core/config/ip";
-import type { VrrpAdvertSettings } from "../../../core/diff/adverts";
-import type { ExternalClient } from "./load-balancers";
-import { type ShellResult, run } from "./shell";
+import { type Ip, parseIp } from "../../../core/config/ip.ts";
+import type { VrrpAdvertSettings } from "../../../core/tiers/balancer/diff/adverts.ts";
+import type { ExternalClient } from "./load-balancers.ts";
+import { type ShellResult, run } from "./shell.ts";
 
 /** The header fields of a spoofed packet. */
 export interface ForgedHeaders {

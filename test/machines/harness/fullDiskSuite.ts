@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES, otherNodes } from "./database-faults";
-import { assertDone } from "./databases";
-import { TestDatabaseCluster } from "./rendered-databases";
-import { Site } from "./site";
-import { sqlCommand, SqlSession } from "./sql-sessions";
+import { until } from "../../../clients/poll.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES, otherNodes } from "./database-faults.ts";
+import { assertDone } from "./databases.ts";
+import { TestDatabaseCluster } from "./rendered-databases.ts";
+import { Site } from "./site.ts";
+import { sqlCommand, SqlSession } from "./sql-sessions.ts";
 
 /** What the full-disk tests need to know about a database engine. */
 export interface FullDiskDialect {

@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { exec } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { APP_ADDRESS } from "./app";
-import { replaceOrThrow } from "./bundles";
-import type { ExternalClient } from "./load-balancers";
-import type { Machine } from "./machine";
+import { exec } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { APP_ADDRESS } from "./app.ts";
+import { replaceOrThrow } from "./bundles.ts";
+import type { ExternalClient } from "./load-balancers.ts";
+import type { Machine } from "./machine.ts";
 
 /** Makes the fixture's HAProxy forward requests to the slow application, instead of responding itself. */
 export function withSlowBackend(text: string): string {
@@ -15,7 +15,7 @@ export function withSlowBackend(text: string): string {
       .replace("hard-stop-after 10s", "hard-stop-after 10m")
       .replaceAll(/ {4}http-request return status 200 .*\n/g, "    default_backend app\n"),
     "frontend http-in\n",
-    // As in core/render/haproxy.ts. Without this option, a reload may close a keep-alive connection during a request.
+    // As in core/tiers/balancer/render/haproxy.ts. Without this option, a reload may close a keep-alive connection during a request.
     `backend app\n    server app ${APP_ADDRESS}:8080\n\nfrontend http-in\n    option idle-close-on-response\n`,
   );
 }

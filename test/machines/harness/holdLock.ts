@@ -1,10 +1,10 @@
 // Usage: holdLock.ts COMMAND SERVERS_FILE. Holds the operation lock as COMMAND does, until its input ends.
 import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
-import { runCommand } from "../../../cli/runCommand";
-import { withOperationLock } from "../../../cli/withOperationLock";
-import { awaitUnlessInterrupted } from "../../../clients/interruption";
-import type { SshServer } from "../../../clients/ssh/sshPool";
+import { runCommand } from "../../../commands/runCommand.ts";
+import { withOperationLock } from "../../../commands/shared/withOperationLock.ts";
+import { awaitUnlessInterrupted } from "../../../clients/interruption.ts";
+import type { SshServer } from "../../../clients/ssh/sshPool.ts";
 
 const [command, file] = process.argv.slice(2);
 const sshServers = JSON.parse(readFileSync(file!, "utf8")) as SshServer[];

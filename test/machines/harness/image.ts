@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { execOrThrow } from "../../../clients/exec";
-import { LAB_SCRIPT } from "../../../clients/lab/lab";
-import { FOLDER_RUNTIMES } from "../../support/samples";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import { FOLDER_RUNTIMES } from "../../support/samples.ts";
 
 const CHOSEN_RELEASE = (["debian-12", "debian-13"] as const).find((each) => each === process.env["HA_CLUSTER_IMAGE"]);
 
@@ -53,5 +53,5 @@ export async function bareImage(): Promise<string> {
     "keepalived",
     ...packages.trim().split("\n"),
   ];
-  return (await execOrThrow(join(__dirname, "bare.sh"), args, { timeout: 1_200_000 })).trim();
+  return (await execOrThrow(join(import.meta.dirname, "bare.sh"), args, { timeout: 1_200_000 })).trim();
 }

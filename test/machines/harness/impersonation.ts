@@ -1,4 +1,4 @@
-import type { TestDatabaseCluster } from "./rendered-databases";
+import type { TestDatabaseCluster } from "./rendered-databases.ts";
 
 /**
  * Gives the load balancer the address of a PostgreSQL server that is powered off, and tries each of another server's

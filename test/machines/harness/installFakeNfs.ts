@@ -1,4 +1,4 @@
-import type { Machine } from "./machine";
+import type { Machine } from "./machine.ts";
 
 /**
  * Containers cannot mount NFS, so a substitute nfs-common package bind-mounts the local folder with the same path. For

@@ -1,9 +1,9 @@
-import type { PlannedLoadBalancer } from "../../../core/plan/plan";
-import { renderHaproxy } from "../../../core/render/haproxy";
-import { listRequiredLuaFiles } from "../../../core/render/requestQueue";
-import { assertDone } from "./databases";
-import type { Machine } from "./machine";
-import type { Site } from "./site";
+import type { PlannedLoadBalancer } from "../../../core/plan/plan.ts";
+import { renderHaproxy } from "../../../core/tiers/balancer/render/haproxy.ts";
+import { listRequiredLuaFiles } from "../../../core/tiers/balancer/render/requestQueue.ts";
+import { assertDone } from "./databases.ts";
+import type { Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
 
 /** Boots a machine with the internal VIP, and only the HAProxy sections whose names start with `namePrefix`. */
 export async function bootInternalBalancer(

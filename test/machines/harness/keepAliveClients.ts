@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { until } from "../../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { ConnectionMonitors } from "../../support/monitors/monitors";
-import type { ExternalClient } from "./load-balancers";
+import { until } from "../../../clients/poll.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { ConnectionMonitors } from "../../support/monitors/monitors.ts";
+import type { ExternalClient } from "./load-balancers.ts";
 
-const MONITOR_SCRIPT = join(__dirname, "../../support/monitors/client.ts");
+const MONITOR_SCRIPT = join(import.meta.dirname, "../../support/monitors/client.ts");
 
 /**
  * Runs one keep-alive client per URL during `change`. Asserts that no request fails, and returns how often each client

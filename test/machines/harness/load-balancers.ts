@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders";
-import { type ConnectionRelay, deriveRelayEndpoint } from "../../../core/plan/relay";
-import { file } from "../../../core/base/file";
-import { bundleFiles } from "../../../core/render/bundle";
-import { BOOT_ROLLBACK_UNIT } from "../../../core/render/recoverService";
-import { renderConnectionRelayFiles } from "../../../core/render/relay";
-import { replaceOrThrow, renderFixture } from "./bundles";
-import type { Machine } from "./machine";
-import { until } from "../../../clients/poll";
-import { type ShellResult, runSyncOrThrow, run } from "./shell";
-import { Site } from "./site";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders.ts";
+import { type ConnectionRelay, deriveRelayEndpoint } from "../../../core/tiers/balancer/plan/relay.ts";
+import { file } from "../../../core/base/file.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { BOOT_ROLLBACK_UNIT } from "../../../core/tiers/balancer/render/recoverService.ts";
+import { renderConnectionRelayFiles } from "../../../core/tiers/balancer/render/relay.ts";
+import { replaceOrThrow, renderFixture } from "./bundles.ts";
+import type { Machine } from "./machine.ts";
+import { until } from "../../../clients/poll.ts";
+import { type ShellResult, runSyncOrThrow, run } from "./shell.ts";
+import { Site } from "./site.ts";
 
 /** Has exactly 8 characters, the maximum for a keepalived password. */
 const PASSWORD = "s3cr3tPW";

@@ -1,14 +1,14 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { readScripts } from "./bundles";
-import { setCgroupMemoryLimit, createCgroup, readCgroupCpuSeconds, removeCgroup, scaleCgroupCpuWeight } from "./cgroup";
-import { findImage } from "./image";
-import type { ExecOptions } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import type { Role } from "../../../core/plan/servers";
-import { type ShellResult, runIgnoringFailure, runSyncOrThrow, run } from "./shell";
+import { readScripts } from "./bundles.ts";
+import { setCgroupMemoryLimit, createCgroup, readCgroupCpuSeconds, removeCgroup, scaleCgroupCpuWeight } from "./cgroup.ts";
+import { findImage } from "./image.ts";
+import type { ExecOptions } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import type { Role } from "../../../core/plan/servers.ts";
+import { type ShellResult, runIgnoringFailure, runSyncOrThrow, run } from "./shell.ts";
 
 const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
 
@@ -218,7 +218,7 @@ export class Machine {
     return this.script(["push.sh", role, bundle], text);
   }
 
-  /** Runs core/scripts/push/patch.sh in the same way as a push. */
+  /** Runs core/push/server/patch.sh in the same way as a push. */
   patch(role: string, ...args: string[]): Promise<ShellResult> {
     return this.script(["patch.sh", role, ...args]);
   }

@@ -1,9 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../../clients/poll";
-import type { Machine } from "./machine";
-import { runSyncOrThrow } from "./shell";
-import type { Site } from "./site";
+import { until } from "../../../clients/poll.ts";
+import type { Machine } from "./machine.ts";
+import { runSyncOrThrow } from "./shell.ts";
+import type { Site } from "./site.ts";
 
 const ADDRESS = "203.0.113.57";
 export const PEBBLE_DIRECTORY = `https://${ADDRESS}:14000/dir`;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll";
-import type { HaproxyPlan } from "../../../core/plan/haproxy";
-import { renderHaproxy } from "../../../core/render/haproxy";
-import type { Machine } from "./machine";
+import { until } from "../../../clients/poll.ts";
+import type { HaproxyPlan } from "../../../core/tiers/balancer/plan/haproxy.ts";
+import { renderHaproxy } from "../../../core/tiers/balancer/render/haproxy.ts";
+import type { Machine } from "./machine.ts";
 
 /**
  * Runs `action` while GET and POST requests pass through a real HAProxy, and asserts that none failed. It first

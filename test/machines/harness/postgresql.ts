@@ -1,5 +1,5 @@
-import { TestDatabaseCluster } from "./rendered-databases";
-import type { Site } from "./site";
+import { TestDatabaseCluster } from "./rendered-databases.ts";
+import type { Site } from "./site.ts";
 
 /** A PostgreSQL test cluster that Patroni manages. */
 export class PostgresCluster extends TestDatabaseCluster {

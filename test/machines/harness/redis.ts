@@ -1,7 +1,7 @@
-import { assertDone } from "./databases";
-import type { Machine } from "./machine";
-import type { Site } from "./site";
-import { StoreServers } from "./stores";
+import { assertDone } from "./databases.ts";
+import type { Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
+import { StoreServers } from "./stores.ts";
 
 export class RedisCluster extends StoreServers {
   static build(site: Site, keys: object = {}): Promise<RedisCluster> {

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
-import { bundleFiles } from "../../../core/render/bundle";
-import type { Release } from "../../../core/tiers/app/release";
-import { type App, appFiles, pushApp } from "./apps";
-import { assertDone } from "./databases";
-import type { Machine } from "./machine";
-import type { ShellResult } from "./shell";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import type { Release } from "../../../core/tiers/app/release.ts";
+import { type App, appFiles, pushApp } from "./apps.ts";
+import { assertDone } from "./databases.ts";
+import type { Machine } from "./machine.ts";
+import type { ShellResult } from "./shell.ts";
 
 /** The source of a WSGI application that returns `word` for every path. `/slow` ends 2 s after /run/draining appears. */
 export const wsgiAppReturning = (word: string): string => `import os, time

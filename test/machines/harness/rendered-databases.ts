@@ -1,37 +1,37 @@
 import { readFileSync } from "node:fs";
-import { onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
-import type { DatabaseNodeStatus } from "../../../core/tiers/database/engine";
-import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient";
-import { SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../../clients/haproxyStats";
-import { until } from "../../../clients/poll";
+import { onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
+import type { DatabaseNodeStatus } from "../../../core/tiers/database/engine.ts";
+import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient.ts";
+import { SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../../clients/haproxyStats.ts";
+import { until } from "../../../clients/poll.ts";
 import {
   createPlan,
   type Plan,
   type InternalServer,
   listInternalServers,
   type PlannedLoadBalancer,
-} from "../../../core/plan/plan";
-import { recoverDatabase } from "../../../operations/recover/database";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { renderDatabaseSecretFiles } from "../../../core/tiers/database/render/files";
-import { renderServerFiles } from "../../../core/render/files";
-import type { BackupSecrets } from "../../../core/tiers/backup/backup";
+} from "../../../core/plan/plan.ts";
+import { recoverDatabase } from "../../../commands/recover/database.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { renderDatabaseSecretFiles } from "../../../core/tiers/database/render/databaseFiles.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
+import type { BackupSecrets } from "../../../core/tiers/backup/backup.ts";
 import {
   databaseCredentialsOf,
   databaseBackendOf,
   getDatabaseEngine,
   READERS_BACKEND,
-} from "../../../core/tiers/database/engines";
-import { SAMPLES } from "../../support/samples";
-import type { RawStack } from "../../support/specs";
-import { assertDone } from "./databases";
-import { bootInternalBalancer } from "./internalBalancer";
-import type { Machine } from "./machine";
-import { testNetworkSpec } from "./rendered";
-import type { ShellResult } from "./shell";
-import type { Site } from "./site";
+} from "../../../core/tiers/database/engines.ts";
+import { SAMPLES } from "../../support/samples.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { assertDone } from "./databases.ts";
+import { bootInternalBalancer } from "./internalBalancer.ts";
+import type { Machine } from "./machine.ts";
+import { testNetworkSpec } from "./rendered.ts";
+import type { ShellResult } from "./shell.ts";
+import type { Site } from "./site.ts";
 
 export const PASSWORD = "TheFirstPasswordOfTheTests";
 

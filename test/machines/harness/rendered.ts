@@ -1,13 +1,13 @@
-import type { Spec } from "../../../core/config/spec";
-import { computeClusterChange } from "../../../core/diff/change";
-import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { dualStack, type RawStack, specOf } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import { SAMPLES } from "../../support/samples";
-import { parseDeployedState } from "../../../core/state/parseState";
-import { renderTemporaryBundle } from "../../../core/diff/transitions";
+import type { Spec } from "../../../core/config/spec.ts";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { dualStack, type RawStack, specOf } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import { SAMPLES } from "../../support/samples.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import { renderTemporaryBundle } from "../../../core/diff/transitions.ts";
 
 /** The address of the first application server in the rendered files. Tests do not start the others. */
 export const RENDERED_APP_ADDRESS = "198.51.100.223";

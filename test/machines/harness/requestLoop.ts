@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ExternalClient, assertRefused } from "./load-balancers";
-import type { Machine } from "./machine";
+import { type ExternalClient, assertRefused } from "./load-balancers.ts";
+import type { Machine } from "./machine.ts";
 
 /** Without a pause, curl would take most of a core from the tests that run in parallel. */
 const PAUSE_MS = 100;

@@ -1,5 +1,5 @@
-import { until } from "../../../clients/poll";
-import type { Machine } from "./machine";
+import { until } from "../../../clients/poll.ts";
+import type { Machine } from "./machine.ts";
 
 /** The expected output of `command` for each combination of cores and memory. `$main` is the unit's main PID. */
 interface ScalingCheck {

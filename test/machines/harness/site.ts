@@ -1,10 +1,10 @@
 import { existsSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { enablePortSecurity } from "./cloud-ports";
-import { attachLogsOnFailure } from "./failureLogs";
-import { OS_RELEASE } from "./image";
-import { Machine, killMachine } from "./machine";
-import { runIgnoringFailure, runSyncOrThrow } from "./shell";
+import { enablePortSecurity } from "./cloud-ports.ts";
+import { attachLogsOnFailure } from "./failureLogs.ts";
+import { OS_RELEASE } from "./image.ts";
+import { Machine, killMachine } from "./machine.ts";
+import { runIgnoringFailure, runSyncOrThrow } from "./shell.ts";
 
 /** The parent directory of all sites. /tmp is avoided because it may be a tmpfs. */
 const SITES_DIRECTORY = "/var/tmp";

@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
-import { until } from "../../../clients/poll";
-import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
-import type { Machine } from "./machine";
-import type { TestDatabaseCluster } from "./rendered-databases";
-import type { Site } from "./site";
+import { until } from "../../../clients/poll.ts";
+import { databaseCredentialsOf } from "../../../core/tiers/database/engines.ts";
+import type { Machine } from "./machine.ts";
+import type { TestDatabaseCluster } from "./rendered-databases.ts";
+import type { Site } from "./site.ts";
 
 /** Boots a machine on the internal network with the address of one of the plan's application servers. */
 export async function bootClient(site: Site, cluster: TestDatabaseCluster, index: number): Promise<Machine> {

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
-import { computeWriteMetrics } from "../../../operations/drill/figures";
-import { parseTestWriteResults } from "../../../operations/drill/record";
-import { findDataServiceUnderTest, buildTestWriteScript } from "../../../operations/drill/writes";
-import { until } from "../../../clients/poll";
-import { getStoreDefinition } from "../../../core/tiers/store/stores";
-import { countLostWrites } from "../../support/monitors/writes";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
-import { assertDone } from "./databases";
-import { moveToSmallDiskScript } from "./disks";
-import type { Machine } from "./machine";
-import { ALL_SERVERS, type StoreServers } from "./stores";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { computeWriteMetrics } from "../../../commands/drill/figures.ts";
+import { parseTestWriteResults } from "../../../commands/drill/record.ts";
+import { findDataServiceUnderTest, buildTestWriteScript } from "../../../commands/drill/writes.ts";
+import { until } from "../../../clients/poll.ts";
+import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
+import { assertDone } from "./databases.ts";
+import { moveToSmallDiskScript } from "./disks.ts";
+import type { Machine } from "./machine.ts";
+import { ALL_SERVERS, type StoreServers } from "./stores.ts";
 
 /** A fault to inject into a store server. */
 export interface StoreFault {

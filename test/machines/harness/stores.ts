@@ -1,31 +1,31 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../../clients/poll";
-import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
-import { createPlan, type Plan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderServerFiles } from "../../../core/render/files";
-import { DerivedSecrets } from "../../../core/secrets/derive";
+import { until } from "../../../clients/poll.ts";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { createPlan, type Plan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import {
   storePasswordVariables,
   renderAcceptedPasswords,
   type StorePasswords,
   renderStoreSecretFiles,
-} from "../../../core/tiers/store/render/files";
-import { getStoreDefinition, storeEnvironmentVariableName } from "../../../core/tiers/store/stores";
-import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
-import { SAMPLES } from "../../support/samples";
-import { assertDone } from "./databases";
-import { bootInternalBalancer } from "./internalBalancer";
-import type { Machine } from "./machine";
-import { testNetworkSpec } from "./rendered";
-import type { ShellResult } from "./shell";
-import type { Site } from "./site";
-import type { BackupSecrets } from "../../../core/tiers/backup/backup";
+} from "../../../core/tiers/store/render/storeFiles.ts";
+import { getStoreDefinition, storeEnvironmentVariableName } from "../../../core/tiers/store/stores.ts";
+import { ACCEPTED_QUORUM_RISK } from "../../support/changes.ts";
+import { SAMPLES } from "../../support/samples.ts";
+import { assertDone } from "./databases.ts";
+import { bootInternalBalancer } from "./internalBalancer.ts";
+import type { Machine } from "./machine.ts";
+import { testNetworkSpec } from "./rendered.ts";
+import type { ShellResult } from "./shell.ts";
+import type { Site } from "./site.ts";
+import type { BackupSecrets } from "../../../core/tiers/backup/backup.ts";
 
 export const TEST_SECRETS = new DerivedSecrets("of the tests");
-const INSPECT_SCRIPT = join(__dirname, "../../../core/scripts/inspect/store.sh");
+const INSPECT_SCRIPT = join(import.meta.dirname, "../../../commands/verify/inspect/store.sh");
 
 export const ALL_SERVERS = [0, 1, 2];
 

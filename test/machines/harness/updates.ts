@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import { countLostWrites } from "../../support/monitors/writes";
-import { assertDone } from "./databases";
-import type { Machine } from "./machine";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { assertDone } from "./databases.ts";
+import type { Machine } from "./machine.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
 
 interface PackageUpdateCase {
   /** An engine or a store. */

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
-import type { ExternalClient } from "./load-balancers";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
+import type { ExternalClient } from "./load-balancers.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 
 /** An upload that continues until `finish` is called; see uploader.ts. */
 export class Upload {
@@ -15,7 +15,7 @@ export class Upload {
 
   /** @param intervalMs the pause after each 64 KiB; the default allows 6 MB/s */
   static start(client: Pick<ExternalClient, "wrapCommand">, url: string, megabytes: number, intervalMs = 10): Upload {
-    const script = ["--require", TYPESCRIPT_LOADER, join(__dirname, "uploader.ts")];
+    const script = ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "uploader.ts")];
     const [file, args] = client.wrapCommand(process.execPath, ...script, url, `${megabytes}`, `${intervalMs}`);
     // The child exits when its standard input closes, so it never outlives the tests.
     return new Upload(spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] }));

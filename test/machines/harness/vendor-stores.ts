@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { getStoreDefinition } from "../../../core/tiers/store/stores";
-import { PUBLIC_KEY } from "../../support/vendors";
+import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
+import { PUBLIC_KEY } from "../../support/vendors.ts";
 import {
   type Repository,
   serveRepository,
   type VendorStoreName,
   VERSIONS,
-} from "../../support/vendor-packages/repository";
-import { countLostWrites } from "../../support/monitors/writes";
-import { FAULT_ROUNDS } from "../../support/faultRounds";
-import { assertDone } from "./databases";
-import { runSyncOrThrow } from "./shell";
-import { Site } from "./site";
-import { ALL_SERVERS, TEST_SECRETS, StoreServers } from "./stores";
+} from "../../support/vendor-packages/repository.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
+import { assertDone } from "./databases.ts";
+import { runSyncOrThrow } from "./shell.ts";
+import { Site } from "./site.ts";
+import { ALL_SERVERS, TEST_SECRETS, StoreServers } from "./stores.ts";
 
 const MIRROR = "198.51.100.250";
 

@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
-import { unpackDump } from "../../../operations/backup/unpackDump";
-import { temporaryFolder } from "../../support/folder";
+import { unpackDump } from "../../../commands/import/unpackDump.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 /* Unpacks what the real archivers write. The dump is larger than one chunk of the reader. */
 

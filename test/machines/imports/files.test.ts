@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { execOrThrow } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { SshClient } from "../../../clients/ssh/sshClient";
-import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../../core/tiers/app/render/sharedFolders";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { type FileImportOptions, importFiles } from "../../../operations/storage/importFiles";
-import { temporaryFolder } from "../../support/folder";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { SshClient } from "../../../clients/ssh/sshClient.ts";
+import { SHARED_FOLDERS_FILE, SHARED_MOUNT_POINT } from "../../../core/tiers/app/render/sharedFolders.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { type FileImportOptions, importFiles } from "../../../commands/import-files/importFiles.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 /* Copies files with rsync over SSH. Containers cannot mount NFS, so a tmpfs stands in for the storage. */
 

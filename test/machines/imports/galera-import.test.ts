@@ -1,3 +1,3 @@
-import { importCases } from "./cases";
+import { importCases } from "./cases.ts";
 
 importCases("galera");

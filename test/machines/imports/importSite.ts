@@ -1,23 +1,23 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../../clients/poll";
-import type { SshScriptOptions } from "../../../clients/ssh/sshClient";
-import { listInternalServers } from "../../../core/plan/plan";
-import { renderServerFiles } from "../../../core/render/files";
+import { until } from "../../../clients/poll.ts";
+import type { SshScriptOptions } from "../../../clients/ssh/sshClient.ts";
+import { listInternalServers } from "../../../core/plan/plan.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
 import {
   findImportTarget,
   importDump,
   type ImportOptions,
   type ImportTarget,
-} from "../../../operations/backup/importDump";
-import { temporaryFolder } from "../../support/folder";
-import { SAMPLES } from "../../support/samples";
-import { PASSWORD } from "../backups/backupHost";
-import { BackupSite, DUMPS_ONLY, parseBackupId } from "../backups/backupSite";
-import { assertDone } from "../harness/databases";
-import { findImage, POSTGRESQL_VERSION } from "../harness/image";
-import { runSyncOrThrow } from "../harness/shell";
-import type { Site } from "../harness/site";
+} from "../../../commands/import/importDump.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { SAMPLES } from "../../support/samples.ts";
+import { PASSWORD } from "../backups/backupHost.ts";
+import { BackupSite, DUMPS_ONLY, parseBackupId } from "../backups/backupSite.ts";
+import { assertDone } from "../harness/databases.ts";
+import { findImage, POSTGRESQL_VERSION } from "../harness/image.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import type { Site } from "../harness/site.ts";
 
 /** A database cluster to import dumps into. */
 export class ImportSite extends BackupSite {

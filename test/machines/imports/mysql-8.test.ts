@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { run } from "../harness/shell";
-import { Site } from "../harness/site";
-import { ImportSite } from "./importSite";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { run } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
+import { ImportSite } from "./importSite.ts";
 
 const CONNECTION = "--no-defaults --socket=/tmp/mysql.sock --default-character-set=utf8mb4";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
-import { ImportSite } from "./importSite";
-import { SOURCES } from "./sources";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
+import { ImportSite } from "./importSite.ts";
+import { SOURCES } from "./sources.ts";
 
 const SCHEMA = String.raw`\c postgres
 DROP DATABASE shop;

@@ -1,3 +1,3 @@
-import { registerDumpSuite } from "../backups/dumpSuite";
+import { registerDumpSuite } from "../backups/dumpSuite.ts";
 
 registerDumpSuite("postgresql");

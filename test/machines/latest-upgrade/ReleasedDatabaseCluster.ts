@@ -1,20 +1,20 @@
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { computeScriptsVersion, renderScriptInstaller, type Scripts } from "../../../core/render/scripts";
-import { temporaryFolder } from "../../support/folder";
-import { readScripts } from "../harness/bundles";
-import { assertDone } from "../harness/databases";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import type { ShellResult } from "../harness/shell";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { computeScriptsVersion, renderScriptInstaller, type Scripts } from "../../../core/push/render/scripts.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { readScripts } from "../harness/bundles.ts";
+import { assertDone } from "../harness/databases.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import type { ShellResult } from "../harness/shell.ts";
 
 const RELEASE_0_3_0 = "4de125c0";
 
 /** Records what that release's own test harness would push to each server. */
 const RECORD_BUNDLES = `
-const { TestDatabaseCluster } = require("./test/machines/harness/rendered-databases");
-const { readScripts } = require("./test/machines/harness/bundles");
+const { TestDatabaseCluster } = require("./test/machines/harness/rendered-databases.ts");
+const { readScripts } = require("./test/machines/harness/bundles.ts");
 const cluster = new TestDatabaseCluster(undefined, ...JSON.parse(process.argv[1]));
 cluster.servers.push(...Array(3).fill({ push: (role, bundle, text) => text }));
 JSON.stringify({

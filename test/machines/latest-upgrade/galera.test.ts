@@ -1,3 +1,3 @@
-import { testMoveToTls } from "./testMoveToTls";
+import { testMoveToTls } from "./testMoveToTls.ts";
 
 testMoveToTls("galera", "debian-13");

@@ -1,4 +1,4 @@
-import { WITH_WITNESS } from "../../support/specs";
-import { testMoveToTls } from "./testMoveToTls";
+import { WITH_WITNESS } from "../../support/specs.ts";
+import { testMoveToTls } from "./testMoveToTls.ts";
 
 testMoveToTls("postgresql", "debian-12", WITH_WITNESS);

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, before, test, type TestContext } from "node:test";
-import { parseServerUpdateStatus } from "../../../operations/patch/facts";
-import { patchInRounds, type RestartActions } from "../../../operations/patch/restartRounds";
-import { countLostWrites } from "../../support/monitors/writes";
-import type { RawStack } from "../../support/specs";
-import { ALL_NODES } from "../harness/database-faults";
-import { countInTraffic } from "../harness/databaseObservations";
-import { assertDone } from "../harness/databases";
-import { listAccessByAddress } from "../harness/impersonation";
-import { Site } from "../harness/site";
-import { ReleasedDatabaseCluster } from "./ReleasedDatabaseCluster";
+import { parseServerUpdateStatus } from "../../../commands/patch/facts.ts";
+import { patchInRounds, type RestartActions } from "../../../commands/patch/restartRounds.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { ALL_NODES } from "../harness/database-faults.ts";
+import { countInTraffic } from "../harness/databaseObservations.ts";
+import { assertDone } from "../harness/databases.ts";
+import { listAccessByAddress } from "../harness/impersonation.ts";
+import { Site } from "../harness/site.ts";
+import { ReleasedDatabaseCluster } from "./ReleasedDatabaseCluster.ts";
 
 const ENGINES = {
   galera: {

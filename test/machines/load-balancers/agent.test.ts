@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { parseServerStatuses, SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats";
-import { until } from "../../../clients/poll";
-import { createPlan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles } from "../../../core/tiers/app/render/server";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { parseRotationState } from "../../../clients/rotationState";
-import { HAPROXY_AGENT_DAEMON, HAPROXY_AGENT_PORT, HAPROXY_AGENT_UNIT_FILE } from "../../../core/tiers/app/agent";
-import { bootApp, allowSampleApp, pushApp } from "../harness/apps";
-import { assertDone, generateCertificate, balancerSecretsBundle } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { testNetworkSpec } from "../harness/rendered";
-import { Site } from "../harness/site";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { parseServerStatuses, SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { until } from "../../../clients/poll.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { parseRotationState } from "../../../clients/rotationState.ts";
+import { HAPROXY_AGENT_DAEMON, HAPROXY_AGENT_PORT, HAPROXY_AGENT_UNIT_FILE } from "../../../core/tiers/app/agent.ts";
+import { bootApp, allowSampleApp, pushApp } from "../harness/apps.ts";
+import { assertDone, generateCertificate, balancerSecretsBundle } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { testNetworkSpec } from "../harness/rendered.ts";
+import { Site } from "../harness/site.ts";
 
 /* test/machines/releases/under-load.test.ts checks that no request reaches a server while it switches releases. */
 

@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { until } from "../../../clients/poll";
-import { groupFailures, summarizeAttempts } from "../../../operations/traffic/summary";
-import { Traffic } from "../../../operations/traffic/traffic";
-import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle";
-import { ACCESS_LOG_FOLDER } from "../../../core/plan/accessLog";
-import { createPlan, type Plan } from "../../../core/plan/plan";
-import { compactBundle, bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
-import { allowSampleApp } from "../harness/apps";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { until } from "../../../clients/poll.ts";
+import { groupFailures, summarizeAttempts } from "../../../commands/drill/traffic/summary.ts";
+import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
+import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle.ts";
+import { ACCESS_LOG_FOLDER } from "../../../core/tiers/balancer/plan/accessLog.ts";
+import { createPlan, type Plan } from "../../../core/plan/plan.ts";
+import { compactBundle, bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { ACCEPTED_QUORUM_RISK } from "../../support/changes.ts";
+import { allowSampleApp } from "../harness/apps.ts";
 import {
   assertDone,
   generateCertificate,
   ExternalClient,
   balancerSecretsBundle,
   untilMaster,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { RENDERED_VIPS, testNetworkSpec } from "../harness/rendered";
-import type { RawStack } from "../../support/specs";
-import { Site } from "../harness/site";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { RENDERED_VIPS, testNetworkSpec } from "../harness/rendered.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { Site } from "../harness/site.ts";
 
 /** Creates a plan with application servers on the given port in two datacenters. */
 function planWithAppPort(port: number, more: RawStack = {}): Plan {

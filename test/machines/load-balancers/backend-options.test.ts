@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { createPlan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderServerSecrets } from "../../../core/render/secrets";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import type { RawStack } from "../../support/specs";
-import { assertDone } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { RENDERED_VIPS, renderBalancerBundles, testNetworkSpec } from "../harness/rendered";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderServerSecrets } from "../../../core/push/render/secrets.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { assertDone } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { RENDERED_VIPS, renderBalancerBundles, testNetworkSpec } from "../harness/rendered.ts";
+import { Site } from "../harness/site.ts";
 
 /* Pushes a service's HAProxy options to a load balancer. test/daemons/backend-options.test.ts tests each option. */
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { RequestLoop, assertPushFails } from "../harness/requestLoop";
-import { replaceOrThrow } from "../harness/bundles";
+import { RequestLoop, assertPushFails } from "../harness/requestLoop.ts";
+import { replaceOrThrow } from "../harness/bundles.ts";
 import {
   ExternalClient,
   assertDone,
@@ -9,9 +9,9 @@ import {
   generateCertificate,
   BALANCER_BUNDLES,
   balancerSecretsBundle,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 /* Adds, removes and renames certificates under continuous traffic. */
 

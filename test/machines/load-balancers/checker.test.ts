@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll";
+import { until } from "../../../clients/poll.ts";
 import {
   renderAddressBlockScripts,
   renderMacBlockScripts,
   renderPacketLossScripts,
   renderPortBlockScripts,
-} from "../../../operations/faults/filters";
-import { type FaultScripts, renderSystemctlKill } from "../../../operations/faults/unit";
-import { createPlan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { specOf, stackOnExistingHosts } from "../../support/specs";
-import { assertDone } from "../harness/load-balancers";
-import { BalancerTrio, untilCheckFails, withFault } from "../harness/balancerTrio";
-import type { Machine } from "../harness/machine";
-import { RENDERED_APP_ADDRESS, testNetworkSpec } from "../harness/rendered";
-import { runSyncOrThrow } from "../harness/shell";
-import { Site } from "../harness/site";
+} from "../../../commands/drill/faults/filters.ts";
+import { type FaultScripts, renderSystemctlKill } from "../../../commands/drill/faults/unit.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { specOf, stackOnExistingHosts } from "../../support/specs.ts";
+import { assertDone } from "../harness/load-balancers.ts";
+import { BalancerTrio, untilCheckFails, withFault } from "../harness/balancerTrio.ts";
+import type { Machine } from "../harness/machine.ts";
+import { RENDERED_APP_ADDRESS, testNetworkSpec } from "../harness/rendered.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let trio: BalancerTrio;

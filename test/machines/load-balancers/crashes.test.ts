@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { exec, execOrThrow } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { SlowAppServer } from "../harness/app";
-import { withSlowBackend, waitForConnection, startKeepAliveClient } from "../harness/handovers";
-import { ExternalClient, VIPS, bootPair, untilDrained, untilMaster, listHeldVips } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { SlowAppServer } from "../harness/app.ts";
+import { withSlowBackend, waitForConnection, startKeepAliveClient } from "../harness/handovers.ts";
+import { ExternalClient, VIPS, bootPair, untilDrained, untilMaster, listHeldVips } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 /*
  * Tests the connections of a crashed load balancer, on two machines without the cloud. It is not part of `npm test`,

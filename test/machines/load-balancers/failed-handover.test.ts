@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { replaceOrThrow } from "../harness/bundles";
-import { assertDone, assertRefused, bootPair, BALANCER_BUNDLES, untilMaster } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+import { replaceOrThrow } from "../harness/bundles.ts";
+import { assertDone, assertRefused, bootPair, BALANCER_BUNDLES, untilMaster } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let lb1: Machine, lb2: Machine;

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll";
-import { SlowAppServer } from "../harness/app";
-import { untilCheckFails } from "../harness/balancerTrio";
-import { type EchoStream, startEchoStream } from "../harness/handovers";
+import { until } from "../../../clients/poll.ts";
+import { SlowAppServer } from "../harness/app.ts";
+import { untilCheckFails } from "../harness/balancerTrio.ts";
+import { type EchoStream, startEchoStream } from "../harness/handovers.ts";
 import {
   ExternalClient,
   assertDone,
@@ -15,11 +15,11 @@ import {
   balancerSecretsBundle,
   untilMaster,
   listHeldVips,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { EXTERNAL, RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "../harness/rendered";
-import { runSyncOrThrow, run } from "../harness/shell";
-import { Site } from "../harness/site";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { EXTERNAL, RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles } from "../harness/rendered.ts";
+import { runSyncOrThrow, run } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
 const BALANCER_ADDRESSES = ["203.0.113.43", "2001:db8:40:b::1"];
@@ -72,7 +72,7 @@ describe("an active load balancer with a full conntrack table", () => {
     }
     held = HOSTS.map((host) => startEchoStream(host, (...command) => client.wrapCommand(...command)));
     await untilReceived(1);
-    const fill = ["netns", "exec", lb1.namespace, "python3", join(__dirname, "..", "harness", "fill-table.py")];
+    const fill = ["netns", "exec", lb1.namespace, "python3", join(import.meta.dirname, "..", "harness", "fill-table.py")];
     filler = spawn("ip", fill, { stdio: ["pipe", "pipe", "inherit"] });
     await once(filler.stdout!, "data", { signal: AbortSignal.timeout(120_000) });
   });

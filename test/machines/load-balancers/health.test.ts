@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { createPlan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import {
   HEALTH_CHECKS_FILE,
   HEALTH_SETTINGS_FILE,
   renderHealthCheckList,
   renderHealthSettings,
-} from "../../../core/tiers/app/render/healthChecks";
-import { dualStack, specOf } from "../../support/specs";
-import { appFiles, bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { requestApp } from "../harness/releases";
-import type { ShellResult } from "../harness/shell";
-import { Site } from "../harness/site";
+} from "../../../core/tiers/app/render/healthChecks.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { appFiles, bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { requestApp } from "../harness/releases.ts";
+import type { ShellResult } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 const [NODE] = APP_GROUP;
 

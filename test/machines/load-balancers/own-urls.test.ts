@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import type { Spec } from "../../../core/config/spec";
-import { createPlan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderServerFiles } from "../../../core/render/files";
-import { FLOATING_IP_RULES_FILE, renderFloatingIpRules } from "../../../core/render/nftables";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { allowSampleApp, bootApp, pushApp } from "../harness/apps";
+import { until } from "../../../clients/poll.ts";
+import type { Spec } from "../../../core/config/spec.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
+import { FLOATING_IP_RULES_FILE, renderFloatingIpRules } from "../../../core/push/render/nftables.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { allowSampleApp, bootApp, pushApp } from "../harness/apps.ts";
 import {
   assertDone,
   balancerSecretsBundle,
   ensureInitialMaster,
   generateCertificate,
   untilMaster,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { IPV4_ONLY, testNetworkSpec } from "../harness/rendered";
-import { runSyncOrThrow } from "../harness/shell";
-import { Site } from "../harness/site";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { IPV4_ONLY, testNetworkSpec } from "../harness/rendered.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 /* An application server calls its own site. */
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { renderHandwrittenHaproxy, renderHandwrittenKeepalived } from "../../support/handwrittenConfigs";
-import { ExistingHosts, planExistingHosts, INTERNAL_VIP, PASSWORD, VIP } from "../harness/hosts";
-import { ExternalClient } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { runSyncOrThrow } from "../harness/shell";
-import { HOST_RELEASE } from "../harness/image";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { renderHandwrittenHaproxy, renderHandwrittenKeepalived } from "../../support/handwrittenConfigs.ts";
+import { ExistingHosts, planExistingHosts, INTERNAL_VIP, PASSWORD, VIP } from "../harness/hosts.ts";
+import { ExternalClient } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { HOST_RELEASE } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 const ORIGINAL_SETTINGS = {
   vip: VIP.ipv4,

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import type { Plan } from "../../../core/plan/plan";
-import { ExistingHosts, planExistingHosts, VIP } from "../harness/hosts";
-import { ExternalClient, listHeldVips } from "../harness/load-balancers";
-import { runSyncOrThrow } from "../harness/shell";
-import { HOST_RELEASE } from "../harness/image";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import type { Plan } from "../../../core/plan/plan.ts";
+import { ExistingHosts, planExistingHosts, VIP } from "../harness/hosts.ts";
+import { ExternalClient, listHeldVips } from "../harness/load-balancers.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { HOST_RELEASE } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 const EXTERNAL = [VIP.ipv4, VIP.ipv6];
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll";
-import { createPlan } from "../../../core/plan/plan";
-import { TICKLE_SERVICE, TICKLE_UNIT_FILE } from "../../../core/tiers/app/render/tickle";
-import { BalancerTrio } from "../harness/balancerTrio";
-import type { Machine } from "../harness/machine";
-import { renderBalancerBundles, testNetworkSpec } from "../harness/rendered";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { TICKLE_SERVICE, TICKLE_UNIT_FILE } from "../../../core/tiers/app/render/tickle.ts";
+import { BalancerTrio } from "../harness/balancerTrio.ts";
+import type { Machine } from "../harness/machine.ts";
+import { renderBalancerBundles, testNetworkSpec } from "../harness/rendered.ts";
+import { Site } from "../harness/site.ts";
 
 /* psql with its default settings waits for a query, while the VIPs move between load balancers with port security. */
 

@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { formatAlerts } from "../../../cli/formatAlerts";
-import { listStatusSections } from "../../../cli/formatStatus";
-import { until } from "../../../clients/poll";
-import { quoteForShell } from "../../../core/base/shell";
-import { HEARTBEAT_ALERT, PROMETHEUS_CONFIG_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring";
-import { buildAmtoolCommand, findMonitoring } from "../../../operations/alerts/monitoringAccess";
-import { readAlerts } from "../../../operations/alerts/readAlerts";
-import { sendTestAlerts } from "../../../operations/alerts/sendTestAlerts";
-import { expireSilence, silenceAlerts } from "../../../operations/alerts/silenceAlerts";
-import { renderStatusPage } from "../../../operations/status/page/renderStatusPage";
-import { readMetricHistory } from "../../../operations/status/readMetricHistory";
-import { summarizeStatus } from "../../../operations/status/status";
-import { inspectInChromium } from "../../support/inspectInChromium";
-import { createDeployedCluster, createHealthyObservations } from "../../unit/operations/verify/fixtures/cluster";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
-import { buildRecordedDay } from "./buildRecordedDay";
+import { formatAlerts } from "../../../commands/alerts/formatAlerts.ts";
+import { listStatusSections } from "../../../commands/status/formatStatus.ts";
+import { until } from "../../../clients/poll.ts";
+import { quoteForShell } from "../../../core/base/shell.ts";
+import { HEARTBEAT_ALERT, PROMETHEUS_CONFIG_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring.ts";
+import { buildAmtoolCommand, findMonitoring } from "../../../commands/alerts/monitoringAccess.ts";
+import { readAlerts } from "../../../commands/alerts/readAlerts.ts";
+import { sendTestAlerts } from "../../../commands/alerts/sendTestAlerts.ts";
+import { expireSilence, silenceAlerts } from "../../../commands/alerts/silenceAlerts.ts";
+import { renderStatusPage } from "../../../commands/status/page/renderStatusPage.ts";
+import { readMetricHistory } from "../../../commands/status/readMetricHistory.ts";
+import { summarizeStatus } from "../../../commands/status/status.ts";
+import { inspectInChromium } from "../../support/inspectInChromium.ts";
+import { createDeployedCluster, createHealthyObservations } from "../../unit/commands/verify/fixtures/cluster.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
+import { buildRecordedDay } from "./buildRecordedDay.ts";
 
 // The operator's side of monitoring, against real daemons with rules that always fire. The third load balancer is down.
 

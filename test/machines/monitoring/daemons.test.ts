@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { formatAlerts } from "../../../cli/formatAlerts";
-import { until } from "../../../clients/poll";
-import { createPlan, type Plan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderServerFiles } from "../../../core/render/files";
-import { renderFloatingIpTargets } from "../../../core/tiers/monitoring/render/files";
-import { renderServerSecrets } from "../../../core/render/secrets";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { FLOATING_IP_TARGETS_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring";
-import type { AlertReceivers } from "../../../core/tiers/monitoring/receivers";
-import { readAlerts } from "../../../operations/alerts/readAlerts";
-import { RecordingReceivers } from "../../support/alertReceivers";
-import { SAMPLES } from "../../support/samples";
-import { SlowAppServer } from "../harness/app";
-import { assertDone, ExternalClient, untilMaster } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { RENDERED_APP_ADDRESS, RENDERED_VIPS, testNetworkSpec } from "../harness/rendered";
-import { repackAndPurgeScript } from "../harness/repository";
-import { Site } from "../harness/site";
-import { Pebble } from "../harness/pebble";
+import { formatAlerts } from "../../../commands/alerts/formatAlerts.ts";
+import { until } from "../../../clients/poll.ts";
+import { createPlan, type Plan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderFloatingIpTargets } from "../../../core/tiers/monitoring/render/monitoringFiles.ts";
+import { renderServerSecrets } from "../../../core/push/render/secrets.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { FLOATING_IP_TARGETS_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring.ts";
+import type { AlertReceivers } from "../../../core/tiers/monitoring/receivers.ts";
+import { readAlerts } from "../../../commands/alerts/readAlerts.ts";
+import { RecordingReceivers } from "../../support/alertReceivers.ts";
+import { SAMPLES } from "../../support/samples.ts";
+import { SlowAppServer } from "../harness/app.ts";
+import { assertDone, ExternalClient, untilMaster } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, testNetworkSpec } from "../harness/rendered.ts";
+import { repackAndPurgeScript } from "../harness/repository.ts";
+import { Site } from "../harness/site.ts";
+import { Pebble } from "../harness/pebble.ts";
 
 /* Each test continues from the state that the previous one left. */
 

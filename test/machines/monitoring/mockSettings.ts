@@ -1,4 +1,4 @@
-import type { AlertReceivers } from "../../../core/tiers/monitoring/receivers";
+import type { AlertReceivers } from "../../../core/tiers/monitoring/receivers.ts";
 
 export interface MockMessage {
   receiver: string;

@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { TLSSocket } from "node:tls";
 import { z } from "zod";
-import { MOCK_SETTINGS as SETTINGS, type MockMessage } from "./mockSettings";
+import { MOCK_SETTINGS as SETTINGS, type MockMessage } from "./mockSettings.ts";
 
 const upTo = (length: number) => z.string().min(1).max(length);
 const optionalUrl = z.union([z.url(), z.literal("")]).optional();

@@ -3,20 +3,20 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
-import { ROOT } from "../../../clients/lab/paths";
-import { until } from "../../../clients/poll";
-import { quoteForShell } from "../../../core/base/shell";
-import { validateAndPlan } from "../../../core/plan/load";
-import { renderMonitoringFiles } from "../../../core/tiers/monitoring/render/files";
-import { ALERTMANAGER_CONFIG_FILE, renderReceiverFiles } from "../../../core/tiers/monitoring/alertmanager";
-import { PROMETHEUS_CONFIG_FILE } from "../../../core/tiers/monitoring/monitoring";
-import { type AlertReceivers, listReceivers } from "../../../core/tiers/monitoring/receivers";
-import { BLACKBOX_CONFIG_FILE } from "../../../core/tiers/monitoring/units";
-import type { Daemon } from "../../daemons/harness/daemon";
-import { OverlayRoot } from "../../daemons/harness/overlayRoot";
-import { dualStack } from "../../support/specs";
-import { findImage } from "../harness/image";
-import { MOCK_HOSTS, MOCK_SETTINGS, type MockMessage } from "./mockSettings";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { until } from "../../../clients/poll.ts";
+import { quoteForShell } from "../../../core/base/shell.ts";
+import { validateAndPlan } from "../../../core/plan/load.ts";
+import { renderMonitoringFiles } from "../../../core/tiers/monitoring/render/monitoringFiles.ts";
+import { ALERTMANAGER_CONFIG_FILE, renderReceiverFiles } from "../../../core/tiers/monitoring/alertmanager.ts";
+import { PROMETHEUS_CONFIG_FILE } from "../../../core/tiers/monitoring/monitoring.ts";
+import { type AlertReceivers, listReceivers } from "../../../core/tiers/monitoring/receivers.ts";
+import { BLACKBOX_CONFIG_FILE } from "../../../core/tiers/monitoring/units.ts";
+import type { Daemon } from "../../daemons/harness/daemon.ts";
+import { OverlayRoot } from "../../daemons/harness/overlayRoot.ts";
+import { dualStack } from "../../support/specs.ts";
+import { findImage } from "../harness/image.ts";
+import { MOCK_HOSTS, MOCK_SETTINGS, type MockMessage } from "./mockSettings.ts";
 
 const SUMMARY = `<!channel> it's "5 > 3" & *more* {{ . }}`;
 const POLLING = { seconds: 90, intervalMs: 1000 };
@@ -56,7 +56,7 @@ class AlertingHost {
 
   async start(): Promise<void> {
     await this.waitForAnswer("127.0.0.1:9093/-/ready", /OK/);
-    const mocks = [join(__dirname, "receiverMocks.ts"), this.root.hostPath("/mock.pem")];
+    const mocks = [join(import.meta.dirname, "receiverMocks.ts"), this.root.hostPath("/mock.pem")];
     this.spawn(process.execPath, "--require", join(ROOT, "program/startup/typescript.js"), ...mocks);
     await this.waitForAnswer("-ki https://127.0.0.1", /404/);
   }
@@ -82,7 +82,7 @@ class AlertingHost {
   }
 
   checkMailServer(): string {
-    this.root.write("/check", readFileSync(join(ROOT, "core/tiers/monitoring/node/metrics-mail.sh"), "utf8"));
+    this.root.write("/check", readFileSync(join(ROOT, "core/tiers/monitoring/server/metrics-mail.sh"), "utf8"));
     const script = 'print_metric() { echo "$@"; }; print_problem() { echo "$3"; }; . /check; print_mail_slow_metrics';
     return this.alertmanager.runInNetwork(`chroot ${this.root.hostPath("/")} sh -c ${quoteForShell(script)}`);
   }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { renderPrometheusYaml } from "../../../core/tiers/monitoring/render/files";
-import { ALERT_RULES, buildRuleGroups, UNCHECKED_PROBES } from "../../../core/tiers/monitoring/rules";
-import { OverlayRoot } from "../../daemons/harness/overlayRoot";
-import { findImage, OS_RELEASE } from "../harness/image";
-import { HEALTHY_CLUSTER, RULE_CASES, type Series } from "./ruleCases";
+import { renderPrometheusYaml } from "../../../core/tiers/monitoring/render/monitoringFiles.ts";
+import { ALERT_RULES, buildRuleGroups, UNCHECKED_PROBES } from "../../../core/tiers/monitoring/rules.ts";
+import { OverlayRoot } from "../../daemons/harness/overlayRoot.ts";
+import { findImage, OS_RELEASE } from "../harness/image.ts";
+import { HEALTHY_CLUSTER, RULE_CASES, type Series } from "./ruleCases.ts";
 
 const root = new OverlayRoot(findImage(OS_RELEASE));
 root.write("/rules.yml", renderPrometheusYaml({ groups: buildRuleGroups(["email", "webhook"]) }));

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { LOCK_SCRIPT } from "../../../clients/lock/lockSession";
-import { until } from "../../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { mergeHistory, READ_HISTORY_COMMAND } from "../../../operations/history/mergeHistory";
-import { type StartedProcess, startProcess } from "../../support/startProcess";
-import { DeploySite, HA_CLUSTER } from "../harness/deploySite";
+import { LOCK_SCRIPT } from "../../../clients/lock/lockSession.ts";
+import { until } from "../../../clients/poll.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { mergeHistory, READ_HISTORY_COMMAND } from "../../../commands/history/mergeHistory.ts";
+import { type StartedProcess, startProcess } from "../../support/startProcess.ts";
+import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
 
 const site = new DeploySite({ build: "while [ -e /srv/pause ]; do sleep 0.2; done" });
 const started: StartedProcess[] = [];
@@ -18,7 +18,7 @@ function start(...command: string[]): StartedProcess {
 }
 
 function startOperation(command: string): StartedProcess {
-  const script = join(__dirname, "../harness/holdLock.ts");
+  const script = join(import.meta.dirname, "../harness/holdLock.ts");
   return start(process.execPath, "-r", TYPESCRIPT_LOADER, script, command, "servers.json");
 }
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { buildAptArchive } from "../../cloud/examples/downloads";
-import { mountAptArchive } from "../../cloud/examples/packageMirror";
-import { assertDone, BALANCER_BUNDLES, balancerSecretsBundle, generateCertificate } from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { buildAptArchive } from "../../cloud/examples/downloads.ts";
+import { mountAptArchive } from "../../cloud/examples/packageMirror.ts";
+import { assertDone, BALANCER_BUNDLES, balancerSecretsBundle, generateCertificate } from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 /** Lets the container pass for a VM. It still lacks the capability to set the host's clock. */
 const PRETEND_TO_BE_A_VM = `set -e

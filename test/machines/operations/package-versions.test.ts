@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
 import {
   assertDone,
   assertRefused,
@@ -9,9 +9,9 @@ import {
   BALANCER_BUNDLES,
   balancerSecretsBundle,
   untilMaster,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let client: ExternalClient;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { buildLocalAptRepositoryScript } from "../../../harness/packages";
-import { until } from "../../../clients/poll";
-import { parseServerUpdateStatus, type ServerUpdateStatus } from "../../../operations/patch/facts";
-import { renderAutoUpgradeExclusions } from "../../../core/render/updates";
-import { bundleFiles } from "../../../core/render/bundle";
-import { replaceOrThrow } from "../harness/bundles";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { until } from "../../../clients/poll.ts";
+import { parseServerUpdateStatus, type ServerUpdateStatus } from "../../../commands/patch/facts.ts";
+import { renderAutoUpgradeExclusions } from "../../../core/push/render/updates.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { replaceOrThrow } from "../harness/bundles.ts";
 import {
   assertDone,
   ensureInitialMaster,
@@ -16,9 +16,9 @@ import {
   untilMaster,
   VIPS,
   listHeldVips,
-} from "../harness/load-balancers";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+} from "../harness/load-balancers.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 const ROLE = "load-balancer";
 const UPDATE_EXCLUSION_FILES = replaceOrThrow(bundleFiles(renderAutoUpgradeExclusions()), "==> end\n", "");

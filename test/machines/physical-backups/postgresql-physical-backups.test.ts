@@ -1,3 +1,3 @@
-import { registerPhysicalBackupSuite } from "../backups/physicalSuite";
+import { registerPhysicalBackupSuite } from "../backups/physicalSuite.ts";
 
 registerPhysicalBackupSuite("postgresql");

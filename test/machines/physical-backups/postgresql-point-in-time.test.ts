@@ -1,3 +1,3 @@
-import { registerPointInTimeTests } from "../backups/pointInTime";
+import { registerPointInTimeTests } from "../backups/pointInTime.ts";
 
 registerPointInTimeTests("postgresql");

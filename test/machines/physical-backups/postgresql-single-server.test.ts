@@ -1,3 +1,3 @@
-import { registerSingleServerBackupTests } from "../backups/singleServerSuite";
+import { registerSingleServerBackupTests } from "../backups/singleServerSuite.ts";
 
 registerSingleServerBackupTests("postgresql");

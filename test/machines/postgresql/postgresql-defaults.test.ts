@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { postgresql } from "../../../core/tiers/database/postgresql/postgresql";
-import { parseServerUpdateStatus } from "../../../operations/patch/facts";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES } from "../harness/database-faults";
-import { collectDatabaseMetrics, fakeMemory, waitForSlowQuery } from "../harness/databaseObservations";
-import { assertDone } from "../harness/databases";
-import { PostgresCluster } from "../harness/postgresql";
-import { PASSWORD } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { postgresql } from "../../../core/tiers/database/postgresql/postgresql.ts";
+import { parseServerUpdateStatus } from "../../../commands/patch/facts.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES } from "../harness/database-faults.ts";
+import { collectDatabaseMetrics, fakeMemory, waitForSlowQuery } from "../harness/databaseObservations.ts";
+import { assertDone } from "../harness/databases.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { PASSWORD } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: PostgresCluster;

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { testRollingUpdates } from "../harness/updates";
-import { assertFlushed, COMMITS, moveToSmallDiskScript } from "../harness/disks";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import { PostgresCluster } from "../harness/postgresql";
-import { POSTGRESQL_VERSION } from "../harness/image";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { testRollingUpdates } from "../harness/updates.ts";
+import { assertFlushed, COMMITS, moveToSmallDiskScript } from "../harness/disks.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { POSTGRESQL_VERSION } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: PostgresCluster;

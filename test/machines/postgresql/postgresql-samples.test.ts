@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { until } from "../../../clients/poll";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server";
-import { FOLDER_RUNTIMES } from "../../support/samples";
-import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
-import { bootApp, allowSampleApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import { PostgresCluster } from "../harness/postgresql";
-import { PASSWORD } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { until } from "../../../clients/poll.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
+import { FOLDER_RUNTIMES } from "../../support/samples.ts";
+import { databaseCredentialsOf } from "../../../core/tiers/database/engines.ts";
+import { bootApp, allowSampleApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { PASSWORD } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: PostgresCluster;

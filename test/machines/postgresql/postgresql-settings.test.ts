@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES } from "../harness/database-faults";
-import { fakeMemory } from "../harness/databaseObservations";
-import { assertDone } from "../harness/databases";
-import { PostgresCluster } from "../harness/postgresql";
-import { POSTGRESQL_VERSION } from "../harness/image";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES } from "../harness/database-faults.ts";
+import { fakeMemory } from "../harness/databaseObservations.ts";
+import { assertDone } from "../harness/databases.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { POSTGRESQL_VERSION } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: PostgresCluster;

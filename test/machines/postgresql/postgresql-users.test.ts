@@ -1,3 +1,3 @@
-import { registerDatabaseUserTests } from "../backups/users";
+import { registerDatabaseUserTests } from "../backups/users.ts";
 
 registerDatabaseUserTests("postgresql");

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { readScripts } from "../harness/bundles";
-import { renderScriptInstaller, computeScriptsVersion } from "../../../core/render/scripts";
-import { until } from "../../../clients/poll";
-import { countLostWrites } from "../../support/monitors/writes";
-import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
-import { PostgresCluster } from "../harness/postgresql";
-import { PASSWORD } from "../harness/rendered-databases";
-import { repackAndPurgeScript } from "../harness/repository";
-import { POSTGRESQL_VERSION } from "../harness/image";
-import { Site } from "../harness/site";
+import { readScripts } from "../harness/bundles.ts";
+import { renderScriptInstaller, computeScriptsVersion } from "../../../core/push/render/scripts.ts";
+import { until } from "../../../clients/poll.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { assertDone, assertRefused, databaseFiles } from "../harness/databases.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { PASSWORD } from "../harness/rendered-databases.ts";
+import { repackAndPurgeScript } from "../harness/repository.ts";
+import { POSTGRESQL_VERSION } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 let site: Site;
 let cluster: PostgresCluster;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { quoteForShell } from "../../../core/base/shell";
-import { LIST_DATA_COMMAND, LIST_DATA_SCRIPT_PATH } from "../../../core/tiers/app/serverData";
-import type { RawStack } from "../../support/specs";
-import { AppUnderTest } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { wsgiAppReturning } from "../harness/releases";
-import { Site } from "../harness/site";
+import { quoteForShell } from "../../../core/base/shell.ts";
+import { LIST_DATA_COMMAND, LIST_DATA_SCRIPT_PATH } from "../../../core/tiers/app/serverData.ts";
+import type { RawStack } from "../../support/specs.ts";
+import { AppUnderTest } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { wsgiAppReturning } from "../harness/releases.ts";
+import { Site } from "../harness/site.ts";
 
 const KEYS = {
   writable: ["storage", "bootstrap/cache"],

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { quoteForShell } from "../../../core/base/shell";
-import { writeRelease } from "../../support/sampleReleases";
-import { DeploySite } from "../harness/deploySite";
-import type { Machine } from "../harness/machine";
+import { until } from "../../../clients/poll.ts";
+import { quoteForShell } from "../../../core/base/shell.ts";
+import { writeRelease } from "../../support/sampleReleases.ts";
+import { DeploySite } from "../harness/deploySite.ts";
+import type { Machine } from "../harness/machine.ts";
 
 // What the application and its deploy keys can get from root, from later builds and from other people's terminals.
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { RotationReader } from "../../../clients/rotationReader";
-import { openOperatorSession } from "../../../operations/deploy/openOperatorSession";
-import { rebuildRelease } from "../../../operations/deploy/rebuildRelease";
-import type { RolloutServer } from "../../../operations/deploy/rollOutRelease";
-import { AppUnderTest } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
+import { RotationReader } from "../../../clients/rotationReader.ts";
+import { openOperatorSession } from "../../../commands/rebuild/openOperatorSession.ts";
+import { rebuildRelease } from "../../../commands/rebuild/rebuildRelease.ts";
+import type { RolloutServer } from "../../../commands/deploy/rollOutRelease.ts";
+import { AppUnderTest } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 // A group with `release`, whose servers `pulumi up` updates one at a time.
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { writeRelease } from "../../support/sampleReleases";
-import { DeploySite, HA_CLUSTER } from "../harness/deploySite";
-import type { Machine } from "../harness/machine";
-import { wsgiAppReturning } from "../harness/releases";
+import { until } from "../../../clients/poll.ts";
+import { writeRelease } from "../../support/sampleReleases.ts";
+import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
+import type { Machine } from "../harness/machine.ts";
+import { wsgiAppReturning } from "../harness/releases.ts";
 
 const site = new DeploySite({ runtime: "python", build: "true", writable: ["data"] });
 let first: Machine;

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle";
-import { renderRoleSecretFiles } from "../../../core/render/files";
-import { createPlan } from "../../../core/plan/plan";
-import { dualStack, specOf } from "../../support/specs";
-import { allowSampleApp, APP_GROUP, appFiles, bootApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle.ts";
+import { renderRoleSecretFiles } from "../../../core/push/render/serverFiles.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { allowSampleApp, APP_GROUP, appFiles, bootApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
 const NETWORK = "198.51.100.192/26";

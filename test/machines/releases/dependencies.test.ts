@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { DEPENDENCY_INSTALLERS } from "../../../core/tiers/app/dependencyInstallers";
-import { buildAptArchive, buildWheelIndex } from "../../cloud/examples/downloads";
-import { AppUnderTest } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
+import { DEPENDENCY_INSTALLERS } from "../../../core/tiers/app/dependencyInstallers.ts";
+import { buildAptArchive, buildWheelIndex } from "../../cloud/examples/downloads.ts";
+import { AppUnderTest } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 const packageIndex = "http://127.0.0.1:8099/";
-const WHEELS = join(__dirname, "..", "fixtures", "build-wheels.txt");
+const WHEELS = join(import.meta.dirname, "..", "fixtures", "build-wheels.txt");
 
 /** Boots an application server that serves its own folder /index as the package index. */
 async function boot(t: TestContext, runtime: string, ...packages: string[]): Promise<AppUnderTest> {

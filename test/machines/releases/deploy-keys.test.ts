@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { chmodSync, symlinkSync, writeFileSync } from "node:fs";
 import { PassThrough } from "node:stream";
 import { after, before, test } from "node:test";
-import type { ExecResult } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { writeRelease } from "../../support/sampleReleases";
-import { DeploySite, HA_CLUSTER } from "../harness/deploySite";
-import type { Machine } from "../harness/machine";
+import type { ExecResult } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { writeRelease } from "../../support/sampleReleases.ts";
+import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
+import type { Machine } from "../harness/machine.ts";
 
 // What a deploy key may do, tested with the plain ssh and rsync clients.
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ExecResult } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { writeRelease } from "../../support/sampleReleases";
-import { DeploySite, HA_CLUSTER } from "../harness/deploySite";
-import { RENDERED_VIPS } from "../harness/rendered";
+import type { ExecResult } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { writeRelease } from "../../support/sampleReleases.ts";
+import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
+import { RENDERED_VIPS } from "../harness/rendered.ts";
 
 const SITE_URL = `http://${RENDERED_VIPS[0]!}`;
 

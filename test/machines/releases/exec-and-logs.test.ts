@@ -4,19 +4,19 @@ import { once } from "node:events";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { exec } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { quoteForShell } from "../../../core/base/shell";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { toOpenSshPrivateKey } from "../../../core/secrets/openssh";
-import type { AppServerAccess } from "../../../operations/app/appServerAccess";
-import type { AppLogOptions } from "../../../operations/app/printAppLogs";
-import { temporaryFolder } from "../../support/folder";
-import { addBalancerAddresses, allowSampleApp, type App, APP_GROUP, appFiles, bootApp, pushApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { runSyncOrThrow } from "../harness/shell";
-import { Site } from "../harness/site";
+import { exec } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { quoteForShell } from "../../../core/base/shell.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { toOpenSshPrivateKey } from "../../../core/secrets/openssh.ts";
+import type { AppServerAccess } from "../../../commands/shared/appServerAccess.ts";
+import type { AppLogOptions } from "../../../commands/logs/printAppLogs.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { addBalancerAddresses, allowSampleApp, type App, APP_GROUP, appFiles, bootApp, pushApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 const NODES = APP_GROUP.slice(0, 2).map((node): App => ({
   ...node,
@@ -63,7 +63,7 @@ after(() => {
 
 /** Returns a shell command that runs `exec` with the given arguments, or `logs` with the given options. */
 function clientCommand(request: string[] | AppLogOptions): string {
-  const script = join(__dirname, "../harness/appClient.ts");
+  const script = join(import.meta.dirname, "../harness/appClient.ts");
   const words = [process.execPath, "--import", "tsx", script, folder.path, JSON.stringify(request)];
   return `exec ip netns exec ${clientNamespace} ${words.map(quoteForShell).join(" ")}`;
 }

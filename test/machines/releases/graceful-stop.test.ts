@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { AppUnderTest } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { AppUnderTest } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 const FILES = {
   // A second SIGTERM kills the process, because the handler runs only once.

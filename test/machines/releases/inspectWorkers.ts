@@ -1,10 +1,10 @@
-import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import { checkDaemons } from "../../../operations/verify/checks/daemons";
-import type { InspectedServer } from "../../../operations/verify/checks/vrrp";
-import { checkSingletonWorkers, checkWorkers } from "../../../operations/verify/checks/workers";
-import { parseMachineFacts } from "../../../operations/verify/gather/facts";
-import { buildInspectionScript } from "../../../operations/verify/gather/machine";
-import type { DeploySite } from "../harness/deploySite";
+import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
+import { checkDaemons } from "../../../commands/verify/checks/daemons.ts";
+import type { InspectedServer } from "../../../commands/verify/checks/vrrp.ts";
+import { checkSingletonWorkers, checkWorkers } from "../../../commands/verify/checks/workers.ts";
+import { parseMachineFacts } from "../../../commands/verify/gather/facts.ts";
+import { buildInspectionScript } from "../../../commands/verify/gather/machine.ts";
+import type { DeploySite } from "../harness/deploySite.ts";
 
 export function inspectApps(site: DeploySite): Promise<InspectedServer[]> {
   return Promise.all(

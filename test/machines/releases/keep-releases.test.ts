@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { requestApp, wsgiAppReturning } from "../harness/releases";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { requestApp, wsgiAppReturning } from "../harness/releases.ts";
+import { Site } from "../harness/site.ts";
 
 const [NODE] = APP_GROUP;
 

@@ -1,4 +1,4 @@
-import type { Machine } from "../harness/machine";
+import type { Machine } from "../harness/machine.ts";
 
 /** Starts a standalone MariaDB at the internal VIP, on the application server itself. It accepts any password. */
 export async function startLocalDatabase(machine: Machine): Promise<void> {

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { buildAptArchive, buildWheelIndex, EXAMPLES_RELEASE } from "../../cloud/examples/downloads";
-import { buildNpmRegistry } from "../../cloud/examples/npmRegistry";
-import { AppUnderTest } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { findImage } from "../harness/image";
-import { Site } from "../harness/site";
+import { buildAptArchive, buildWheelIndex, EXAMPLES_RELEASE } from "../../cloud/examples/downloads.ts";
+import { buildNpmRegistry } from "../../cloud/examples/npmRegistry.ts";
+import { AppUnderTest } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { findImage } from "../harness/image.ts";
+import { Site } from "../harness/site.ts";
 
 // Each index has a newer version than the lock file, which the real tool writes.
 
-const FIXTURES = join(__dirname, "..", "fixtures");
+const FIXTURES = join(import.meta.dirname, "..", "fixtures");
 const INDEX = "http://127.0.0.1:8099";
 const NPM_KEYS = { dependencies: "package.json", packageIndex: `${INDEX}/npm/`, buildOnEachServer: true };
 const SERVER = `require("http").createServer((_, response) => response.end(require("picocolors/package.json").version)).listen(process.env.PORT)`;

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createPlan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderServerFiles } from "../../../core/render/files";
-import { renderServerSecrets } from "../../../core/render/secrets";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { SECRETS } from "../../support/changes";
-import { allowSampleApp, bootApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import { testNetworkSpec } from "../harness/rendered";
-import { Site } from "../harness/site";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderServerSecrets } from "../../../core/push/render/secrets.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { SECRETS } from "../../support/changes.ts";
+import { allowSampleApp, bootApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import { testNetworkSpec } from "../harness/rendered.ts";
+import { Site } from "../harness/site.ts";
 
 test("a group that changes to `database: none` keeps no credentials, not even in rollback copies", async (t) => {
   const site = Site.open();

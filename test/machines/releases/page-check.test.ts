@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import { checkPages } from "../../../operations/verify/checks/pages";
-import { parseMachineFacts } from "../../../operations/verify/gather/facts";
-import { buildInspectionScript } from "../../../operations/verify/gather/machine";
-import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
-import { startLocalDatabase } from "./localDatabase";
+import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
+import { checkPages } from "../../../commands/verify/checks/pages.ts";
+import { parseMachineFacts } from "../../../commands/verify/gather/facts.ts";
+import { buildInspectionScript } from "../../../commands/verify/gather/machine.ts";
+import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
+import { startLocalDatabase } from "./localDatabase.ts";
 
 const SWITCH = "/opt/ha-cluster/switch-release.sh";
 const KEYS = { build: "touch built", environment: { GREETING: "hello" }, migrate: "true" };

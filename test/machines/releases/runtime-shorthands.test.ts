@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { buildAptArchive } from "../../cloud/examples/downloads";
-import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { buildAptArchive } from "../../cloud/examples/downloads.ts";
+import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 const PAGES = {
   "index.html": "home",

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll";
-import { createPlan } from "../../../core/plan/plan";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderServerFiles } from "../../../core/render/files";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { dualStack, specOf } from "../../support/specs";
-import { bootApp, pushApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import { requestApp } from "../harness/releases";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { bootApp, pushApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import { requestApp } from "../harness/releases.ts";
+import { Site } from "../harness/site.ts";
 
 test("a group's only server starts again after it was recreated, and runs jobs without any load balancer", async (t) => {
   const site = Site.open();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { buildAptArchive } from "../../cloud/examples/downloads";
-import { AppUnderTest } from "../harness/appUnderTest";
-import { assertDone } from "../harness/databases";
-import { Site } from "../harness/site";
+import { buildAptArchive } from "../../cloud/examples/downloads.ts";
+import { AppUnderTest } from "../harness/appUnderTest.ts";
+import { assertDone } from "../harness/databases.ts";
+import { Site } from "../harness/site.ts";
 
 const PASSWORD = "it's a $ecret";
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { ExecResult } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
-import { listServerStatuses } from "../../../operations/status/listServerStatuses";
-import { writeRelease } from "../../support/sampleReleases";
-import { DeploySite } from "../harness/deploySite";
-import { RENDERED_VIPS } from "../harness/rendered";
-import { inspectApps, verifyWorkers } from "./inspectWorkers";
+import type { ExecResult } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
+import { listServerStatuses } from "../../../commands/status/listServerStatuses.ts";
+import { writeRelease } from "../../support/sampleReleases.ts";
+import { DeploySite } from "../harness/deploySite.ts";
+import { RENDERED_VIPS } from "../harness/rendered.ts";
+import { inspectApps, verifyWorkers } from "./inspectWorkers.ts";
 
 const site = new DeploySite({
   command: "node server.js",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { PhpSessionSite } from "./harness/PhpSessionSite";
+import { until } from "../../../clients/poll.ts";
+import { PhpSessionSite } from "./harness/PhpSessionSite.ts";
 
 const COUNT = 'echo $_SESSION["visits"] = ($_SESSION["visits"] ?? 0) + 1;';
 const STRICT = 'ini_set("session.use_strict_mode", 1);';

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { php } from "../../../core/tiers/app/php/php";
-import { allowSampleApp, type App, APP_GROUP, bootApp, pushApp } from "../harness/apps";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { php } from "../../../core/tiers/app/php/php.ts";
+import { allowSampleApp, type App, APP_GROUP, bootApp, pushApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { Site } from "../harness/site.ts";
 
 const NODE: App = { ...APP_GROUP[0], runtime: "php", capacity: php.capacity };
 const HTTPS = "-H 'X-Forwarded-Proto: https'";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { run } from "../harness/shell";
-import { PRIVATE_FILE, PROBE_APPLICATIONS } from "./harness/probeApplications";
-import { renderCluster } from "./harness/renderCluster";
-import { buildServingStack, ServingCluster, SITE_URL } from "./harness/servingCluster";
+import { until } from "../../../clients/poll.ts";
+import { run } from "../harness/shell.ts";
+import { PRIVATE_FILE, PROBE_APPLICATIONS } from "./harness/probeApplications.ts";
+import { renderCluster } from "./harness/renderCluster.ts";
+import { buildServingStack, ServingCluster, SITE_URL } from "./harness/servingCluster.ts";
 
 // What a client sees of unusual requests and responses, through the load balancer and the server's proxy.
 

@@ -1,3 +1,3 @@
-import { testRuntimes } from "../runtime-cases";
+import { testRuntimes } from "../runtime-cases.ts";
 
 testRuntimes("long");

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll";
-import { UPLOAD_SPOOL_FOLDER } from "../../../core/tiers/app/proxy/proxySettings";
-import { installFakeNfs } from "../harness/installFakeNfs";
-import type { Machine } from "../harness/machine";
-import { APPLICATIONS, UNHEALTHY_FILE } from "./harness/applications";
-import type { ClientPlan } from "./harness/clients";
-import { renderCluster } from "./harness/renderCluster";
-import { buildServingStack, ServingCluster, SITE_URL, WORKERS } from "./harness/servingCluster";
+import { until } from "../../../clients/poll.ts";
+import { UPLOAD_SPOOL_FOLDER } from "../../../core/tiers/app/proxy/proxySettings.ts";
+import { installFakeNfs } from "../harness/installFakeNfs.ts";
+import type { Machine } from "../harness/machine.ts";
+import { APPLICATIONS, UNHEALTHY_FILE } from "./harness/applications.ts";
+import type { ClientPlan } from "./harness/clients.ts";
+import { renderCluster } from "./harness/renderCluster.ts";
+import { buildServingStack, ServingCluster, SITE_URL, WORKERS } from "./harness/servingCluster.ts";
 
 // A single server takes the traffic that a default cluster spreads over three.
 

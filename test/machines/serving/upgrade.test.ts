@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planBackendTransition, withTransitionalBackends } from "../../../core/diff/backendTransition";
-import { parseDeployedState } from "../../../core/state/parseState";
-import { bundleFiles } from "../../../core/render/bundle";
-import { renderLoadBalancerFiles } from "../../../core/render/files";
-import { stateOf, toConfigs } from "../../support/state";
-import { pushApp } from "../harness/apps";
-import { assertDone } from "../harness/load-balancers";
-import { renderCluster, type RenderedCluster } from "./harness/renderCluster";
-import { RELEASE_WITHOUT_PROXY, renderWithRelease } from "./harness/renderWithRelease";
-import { buildServingStack, installAppScripts, ServingCluster, SITE_URL, WORKERS } from "./harness/servingCluster";
+import { planBackendTransition, withTransitionalBackends } from "../../../core/tiers/balancer/diff/backendTransition.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { stateOf, toConfigs } from "../../support/state.ts";
+import { pushApp } from "../harness/apps.ts";
+import { assertDone } from "../harness/load-balancers.ts";
+import { renderCluster, type RenderedCluster } from "./harness/renderCluster.ts";
+import { RELEASE_WITHOUT_PROXY, renderWithRelease } from "./harness/renderWithRelease.ts";
+import { buildServingStack, installAppScripts, ServingCluster, SITE_URL, WORKERS } from "./harness/servingCluster.ts";
 
 for (const runtime of ["php", "python"])
   test(`${runtime}: with all workers busy, the upgrade from ${RELEASE_WITHOUT_PROXY} and a release fail no request, and a downgrade works`, async (t) => {

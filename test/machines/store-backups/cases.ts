@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listBackups } from "../../../operations/backup/list";
+import { listBackups } from "../../../commands/backup/list.ts";
 import {
   runBackupCommand,
   type BackupNode,
   type BackupNodes,
   queryBackupNodes,
   requireNodeWithRole,
-} from "../../../operations/backup/nodes";
-import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../../operations/backup/restore";
-import { until } from "../../../clients/poll";
-import { bundleFiles } from "../../../core/render/bundle";
-import { BACKUP_SETTINGS_FILE, renderBackupSecretFiles } from "../../../core/tiers/backup/files";
-import { renderStoreSecretFiles } from "../../../core/tiers/store/render/files";
-import { getStoreDefinition } from "../../../core/tiers/store/stores";
-import { assertDone, assertRefused } from "../harness/databases";
-import { ALL_SERVERS, type StoreServers, TEST_SECRETS } from "../harness/stores";
-import { BackupHostFixture, PASSWORD, REPOSITORY } from "../backups/backupHost";
-import { daysAgo, parseBackupId } from "../backups/backupSite";
-import { bootBackupProxy } from "../backups/bootBackupProxy";
+} from "../../../commands/backup/nodes.ts";
+import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../../commands/restore/restore.ts";
+import { until } from "../../../clients/poll.ts";
+import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import { BACKUP_SETTINGS_FILE, renderBackupSecretFiles } from "../../../core/tiers/backup/backupFiles.ts";
+import { renderStoreSecretFiles } from "../../../core/tiers/store/render/storeFiles.ts";
+import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
+import { assertDone, assertRefused } from "../harness/databases.ts";
+import { ALL_SERVERS, type StoreServers, TEST_SECRETS } from "../harness/stores.ts";
+import { BackupHostFixture, PASSWORD, REPOSITORY } from "../backups/backupHost.ts";
+import { daysAgo, parseBackupId } from "../backups/backupSite.ts";
+import { bootBackupProxy } from "../backups/bootBackupProxy.ts";
 
 /** The store-specific test data and expectations. */
 interface StoreTestData {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { queryElasticsearch } from "../../support/vendor-packages/queries";
-import { registerStoreBackupTests } from "./cases";
-import { parseBackupId } from "../backups/backupSite";
-import { assertDone } from "../harness/databases";
-import { setUpVendorStore } from "../harness/vendor-stores";
+import { queryElasticsearch } from "../../support/vendor-packages/queries.ts";
+import { registerStoreBackupTests } from "./cases.ts";
+import { parseBackupId } from "../backups/backupSite.ts";
+import { assertDone } from "../harness/databases.ts";
+import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 const { store } = setUpVendorStore("elasticsearch", { downAfter: 10_000 });
 

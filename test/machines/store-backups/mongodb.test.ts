@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { queryMongodb } from "../../support/vendor-packages/queries";
-import { registerStoreBackupTests } from "./cases";
-import { parseBackupId } from "../backups/backupSite";
-import { setUpVendorStore } from "../harness/vendor-stores";
+import { queryMongodb } from "../../support/vendor-packages/queries.ts";
+import { registerStoreBackupTests } from "./cases.ts";
+import { parseBackupId } from "../backups/backupSite.ts";
+import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 const { store } = setUpVendorStore("mongodb", { downAfter: 6000 });
 const query = (expression: string) => queryMongodb(store().runAsClient, expression);

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
-import { until } from "../../../clients/poll";
-import { REPOSITORY } from "../backups/backupHost";
-import { registerStoreBackupTests } from "./cases";
-import { parseBackupId } from "../backups/backupSite";
-import { Site } from "../harness/site";
-import { StoreServers } from "../harness/stores";
+import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
+import { until } from "../../../clients/poll.ts";
+import { REPOSITORY } from "../backups/backupHost.ts";
+import { registerStoreBackupTests } from "./cases.ts";
+import { parseBackupId } from "../backups/backupSite.ts";
+import { Site } from "../harness/site.ts";
+import { StoreServers } from "../harness/stores.ts";
 
 let site: Site, store: StoreServers;
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
-import { countLostWrites } from "../../support/monitors/writes";
-import { assertDone } from "../harness/databases";
-import type { Machine } from "../harness/machine";
-import { RedisCluster } from "../harness/redis";
-import { runSyncOrThrow } from "../harness/shell";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
+import { RedisCluster } from "../harness/redis.ts";
+import { runSyncOrThrow } from "../harness/shell.ts";
+import { Site } from "../harness/site.ts";
 
 /*
  * Tests when the connectivity monitor makes a writer step down. They use Redis because it is the fastest.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deriveUserNameFromPassword } from "../../../core/tiers/store/store";
-import { queryElasticsearch } from "../../support/vendor-packages/queries";
-import { storeFaults } from "../harness/store-faults";
-import { TEST_SECRETS } from "../harness/stores";
-import { setUpVendorStore } from "../harness/vendor-stores";
+import { deriveUserNameFromPassword } from "../../../core/tiers/store/store.ts";
+import { queryElasticsearch } from "../../support/vendor-packages/queries.ts";
+import { storeFaults } from "../harness/store-faults.ts";
+import { TEST_SECRETS } from "../harness/stores.ts";
+import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 /** `downAfter` is long because three Elasticsearch nodes start on two cores. */
 const { store, testMaintenance } = setUpVendorStore("elasticsearch", { downAfter: 10_000 });

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll";
-import type { Machine } from "../harness/machine";
-import { assertDone } from "../harness/databases";
-import { queryMongodb } from "../../support/vendor-packages/queries";
-import { storeFaults } from "../harness/store-faults";
-import { TEST_SECRETS } from "../harness/stores";
-import { setUpVendorStore } from "../harness/vendor-stores";
+import { until } from "../../../clients/poll.ts";
+import type { Machine } from "../harness/machine.ts";
+import { assertDone } from "../harness/databases.ts";
+import { queryMongodb } from "../../support/vendor-packages/queries.ts";
+import { storeFaults } from "../harness/store-faults.ts";
+import { TEST_SECRETS } from "../harness/stores.ts";
+import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 const { store, testMaintenance } = setUpVendorStore("mongodb", { downAfter: 2000 });
 const runQuery = (expression: string, version?: number) => queryMongodb(store().runAsClient, expression, version);

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes";
-import { assertDone } from "../harness/databases";
-import { RedisCluster } from "../harness/redis";
-import { Site } from "../harness/site";
-import { storeFaults } from "../harness/store-faults";
+import { until } from "../../../clients/poll.ts";
+import { MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes.ts";
+import { assertDone } from "../harness/databases.ts";
+import { RedisCluster } from "../harness/redis.ts";
+import { Site } from "../harness/site.ts";
+import { storeFaults } from "../harness/store-faults.ts";
 
 let site: Site;
 let redis: RedisCluster;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll";
-import { getDatabaseEngine } from "../../../core/tiers/database/engines";
-import { WITH_QUORUM_RISK, WITH_WITNESS } from "../../support/specs";
-import { countLostWrites } from "../../support/monitors/writes";
-import { ALL_NODES, type DatabaseFault, databaseFaults } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import type { TestDatabaseCluster } from "../harness/rendered-databases";
-import { Site } from "../harness/site";
+import { until } from "../../../clients/poll.ts";
+import { getDatabaseEngine } from "../../../core/tiers/database/engines.ts";
+import { WITH_QUORUM_RISK, WITH_WITNESS } from "../../support/specs.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
+import { ALL_NODES, type DatabaseFault, databaseFaults } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import type { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { Site } from "../harness/site.ts";
 
 export const DATABASES = [0, 1];
 export const WITNESS = 2;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { WITH_WITNESS } from "../../support/specs";
-import { ALL_NODES } from "../harness/database-faults";
-import { assertDone } from "../harness/databases";
-import { TestDatabaseCluster } from "../harness/rendered-databases";
-import { DATABASES, WITNESS, registerWitnessTests } from "./cases";
-import { until } from "../../../clients/poll";
+import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { WITH_WITNESS } from "../../support/specs.ts";
+import { ALL_NODES } from "../harness/database-faults.ts";
+import { assertDone } from "../harness/databases.ts";
+import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
+import { DATABASES, WITNESS, registerWitnessTests } from "./cases.ts";
+import { until } from "../../../clients/poll.ts";
 
 const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common, waitUntilNotWritable } =
   registerWitnessTests("galera", (site) => new TestDatabaseCluster(site, "galera", {}, WITH_WITNESS));

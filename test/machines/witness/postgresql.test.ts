@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WITH_QUORUM_RISK, WITH_WITNESS } from "../../support/specs";
-import { PostgresCluster } from "../harness/postgresql";
-import { DATABASES, WITNESS, registerWitnessTests } from "./cases";
+import { WITH_QUORUM_RISK, WITH_WITNESS } from "../../support/specs.ts";
+import { PostgresCluster } from "../harness/postgresql.ts";
+import { DATABASES, WITNESS, registerWitnessTests } from "./cases.ts";
 
 const { cluster, on, powerOff, powerOn, keepsWrites, push } = registerWitnessTests(
   "postgresql",

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { ROOT } from "../../../clients/lab/paths";
-import { buildCachedFolder, installOnHostUnless } from "../../cloud/examples/downloads";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { buildCachedFolder, installOnHostUnless } from "../../cloud/examples/downloads.ts";
 
 /** Shell code after which `buildah` keeps its images in the working directory, until the script ends. */
 const USE_PRIVATE_STORAGE = `${installOnHostUnless("command -v buildah", "buildah")}
@@ -20,7 +20,7 @@ async function buildBaseImages(): Promise<string> {
     `${installOnHostUnless("command -v buildah", "buildah")}
     ${installOnHostUnless("command -v mmdebstrap", "mmdebstrap")}
     "$1" "$2"`,
-    [join(__dirname, "bases.sh"), join(__dirname, "../vendor-packages/micromamba.sh")],
+    [join(import.meta.dirname, "bases.sh"), join(import.meta.dirname, "../vendor-packages/micromamba.sh")],
   );
   return join(folder, "images");
 }
@@ -43,7 +43,7 @@ export async function buildExampleImages(name: ExampleImage): Promise<string> {
     ${isNextjs ? `printf 'FROM localhost/v2\\nRUN echo Nonsense >server.js\\n' >work/broken && buildah build -f work/broken -t broken work/context` : ""}
     for tag in v1 v2 broken; do buildah push --quiet $tag oci:images:$tag; done`,
     [
-      join(__dirname, name, "Dockerfile"),
+      join(import.meta.dirname, name, "Dockerfile"),
       ...(isNextjs ? [join(example, "package.json"), join(example, "app/page.js")] : []),
     ],
   );

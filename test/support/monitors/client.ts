@@ -5,8 +5,8 @@ import {
   holdKeepAliveConnection,
   pause,
   holdWebSocket,
-} from "./openConnections";
-import { MonitorReporter } from "./reporter";
+} from "./openConnections.ts";
+import { MonitorReporter } from "./reporter.ts";
 
 /** A connection to monitor. `witness` is the monitor's name, and `kind` selects a function of openConnections.ts. */
 export interface MonitorSpec extends MonitorTarget {

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { LabCluster, IpFamily } from "../../../harness/cluster";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import type { MonitorSpec } from "./client";
-import type { ConnectionMonitors } from "./monitors";
+import type { LabCluster, IpFamily } from "../../../dev/harness/cluster.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import type { MonitorSpec } from "./client.ts";
+import type { ConnectionMonitors } from "./monitors.ts";
 
 /** Wraps a command so that it runs elsewhere, such as in the client's network namespace. */
 type CommandWrapper = (...command: string[]) => [file: string, args: string[]];
@@ -38,7 +38,7 @@ export function addHttpMonitors(
     process.execPath,
     "--require",
     TYPESCRIPT_LOADER,
-    join(__dirname, "client.ts"),
+    join(import.meta.dirname, "client.ts"),
     JSON.stringify(specs),
   );
   return monitors.add(
@@ -57,7 +57,7 @@ export function addDatabaseMonitor(
   on: (script: string) => [file: string, args: string[]],
 ): ConnectionMonitors {
   const name = "session";
-  const script = readFileSync(join(__dirname, "session.py")).toString("base64");
+  const script = readFileSync(join(import.meta.dirname, "session.py")).toString("base64");
   const settings = ["/etc/ha-cluster/app.env", "/etc/ha-cluster/secrets/app.env"].map(
     (file) => `-p EnvironmentFile=${file}`,
   );

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from "node:crypto";
 import * as http from "node:http";
 import * as https from "node:https";
 import type { Duplex } from "node:stream";
-import type { MonitorReporter } from "./reporter";
+import type { MonitorReporter } from "./reporter.ts";
 
 /** The URL that a monitor requests, and how it verifies the response. */
 export interface MonitorTarget {

@@ -1,9 +1,9 @@
 import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
-import type { LabCluster } from "../../../harness/cluster";
-import { execOrThrow } from "../../../clients/exec";
-import { ROOT } from "../../../clients/lab/paths";
-import { temporaryFolder } from "../folder";
+import type { LabCluster } from "../../../dev/harness/cluster.ts";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { temporaryFolder } from "../folder.ts";
 
 /** The name of the test release that serves the connection monitors' endpoints; see release/wsgi.py. */
 export const MONITOR_RELEASE = "witnessed";
@@ -15,7 +15,7 @@ const activateReleaseCommand = (path: string): string =>
 export async function deployMonitorRelease({ lab, appServers, facts }: LabCluster): Promise<void> {
   const folder = temporaryFolder();
   try {
-    cpSync(join(__dirname, "release"), folder.path, { recursive: true });
+    cpSync(join(import.meta.dirname, "release"), folder.path, { recursive: true });
     copyFileSync(join(ROOT, "core", "tiers", "app", "python", "sample", "wsgi.py"), join(folder.path, "sample.py"));
     const release = await execOrThrow("sh", ["-c", 'tar -C "$0" -c . | base64', folder.path]);
     for (const name of appServers) {

@@ -1,4 +1,4 @@
-import type { MonitorEvent } from "./lines";
+import type { MonitorEvent } from "./lines.ts";
 
 /** Prints the events of one connection monitor for the parent process. */
 export class MonitorReporter {

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { until } from "../../../clients/poll";
+import { until } from "../../../clients/poll.ts";
 
 /** The most writes that can be in flight at once: one for each connection of writer.py. */
 export const MAX_WRITES_IN_FLIGHT = 4;
@@ -24,7 +24,7 @@ export async function countLostWrites(
   disrupt: (waitForWrites: () => Promise<void>) => Promise<unknown>,
 ): Promise<number> {
   const stop = `/run/${randomUUID()}`;
-  const script = readFileSync(join(__dirname, "writer.py")).toString("base64");
+  const script = readFileSync(join(import.meta.dirname, "writer.py")).toString("base64");
   const args = `${kind} ${stop} ${MAX_WRITES_IN_FLIGHT / MAX_WRITES_PER_SECOND}`;
   await on(`setsid python3 -Bc "$(echo ${script} | base64 -d)" ${args} </dev/null >${stop}.said 2>&1 &`);
   const count = async (): Promise<number> => Number(await on(`cat ${stop}.count 2>/dev/null || :`));

@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { exec, type ExecResult } from "../../../clients/exec";
-import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project";
+import { exec, type ExecResult } from "../../../clients/exec.ts";
+import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 
 export interface TestCounts {
   passed: number;
@@ -78,7 +78,7 @@ function reporterArguments(part: SuitePart, report: string): string[] {
       return [
         ...["--require", TYPESCRIPT_LOADER, "--enable-source-maps", "--test"],
         ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
-        ...[`--test-reporter=${join(__dirname, "counts.mjs")}`, `--test-reporter-destination=${report}`],
+        ...[`--test-reporter=${join(import.meta.dirname, "counts.mjs")}`, `--test-reporter-destination=${report}`],
       ];
     case "exit":
     case "pytest":

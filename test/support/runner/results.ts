@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { PartOutcome } from "./parts";
+import type { PartOutcome } from "./parts.ts";
 
 export interface PartResult extends PartOutcome {
   name: string;

@@ -1,5 +1,5 @@
-import { describeFailure, type PartOutcome, runPart, type SuitePart } from "./parts";
-import { hasPassed, type PartResult, type SavedResults } from "./results";
+import { describeFailure, type PartOutcome, runPart, type SuitePart } from "./parts.ts";
+import { hasPassed, type PartResult, type SavedResults } from "./results.ts";
 
 /** Parts that start in order, by default one at a time. */
 export interface PartQueue {

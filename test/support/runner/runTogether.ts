@@ -2,12 +2,12 @@
  * Runs the test files in HA_CLUSTER_TEST_FILES, one path per line, in a single process.
  * `node --test` starts a process for each file, which takes longer than most unit test files take to run.
  */
-import "../../../harness/isolateEnvironment";
+import "../../../dev/harness/isolateEnvironment.ts";
 import { createRequire } from "node:module";
 import { relative } from "node:path";
 import { after, describe } from "node:test";
 
-const load = createRequire(__filename);
+const load = createRequire(import.meta.filename);
 
 const environment = process.env;
 const originalVariables = { ...environment };

@@ -1,5 +1,5 @@
-import { firstFailurePerFile, sumTestCounts, type TestCounts } from "./parts";
-import type { PartResult } from "./results";
+import { firstFailurePerFile, sumTestCounts, type TestCounts } from "./parts.ts";
+import type { PartResult } from "./results.ts";
 
 function formatCounts({ passed, failed, skipped }: TestCounts): string {
   return `${passed} passed, ${failed} failed, ${skipped} skipped`;

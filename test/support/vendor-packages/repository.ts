@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, execOrThrow } from "../../../clients/exec";
-import { until } from "../../../clients/poll";
+import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { until } from "../../../clients/poll.ts";
 
 /** The package versions that build.sh provides for each store, oldest first. */
 export const VERSIONS = {
@@ -26,7 +26,7 @@ export async function serveRepository(
   address: string,
   inNamespace: (...command: string[]) => [file: string, args: string[]],
 ): Promise<Repository> {
-  const folder = (await execOrThrow(join(__dirname, "build.sh"), [store], { timeout: 900_000 })).trim();
+  const folder = (await execOrThrow(join(import.meta.dirname, "build.sh"), [store], { timeout: 900_000 })).trim();
   const port = 8000 + Object.keys(VERSIONS).indexOf(store);
   const serve = ["python3", "-m", "http.server", "--bind", address, "--directory", folder, `${port}`];
   const server = spawn(...inNamespace("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });

@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { parse } from "yaml";
-import { checkIgnoredFiles } from "../../../clients/checkIgnoredFiles";
-import { listReleasePaths } from "../../../clients/listReleasePaths";
-import type { AppOptions } from "../../../core/tiers/app/options";
-import { temporaryFolder } from "../../support/folder";
+import { checkIgnoredFiles } from "../../../clients/checkIgnoredFiles.ts";
+import { listReleasePaths } from "../../../clients/listReleasePaths.ts";
+import type { AppOptions } from "../../../core/tiers/app/options.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 const folder = temporaryFolder();
 after(() => folder.remove());

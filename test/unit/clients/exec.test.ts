@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { exec } from "../../../clients/exec";
+import { exec } from "../../../clients/exec.ts";
 
 test("without signal handlers, a child with gracefulShutdownMessage stays in the parent's process group", async () => {
   const { stdout } = await exec("cat", ["/proc/self/stat"], { gracefulShutdownMessage: "it" });

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { readDeploymentAuthor, findMissingHistory } from "../../../clients/git";
-import { execOrThrow } from "../../../clients/exec";
-import { temporaryFolder } from "../../support/folder";
+import { readDeploymentAuthor, findMissingHistory } from "../../../clients/git.ts";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 const FILE = "Pulumi.acme.yaml";
 

@@ -4,12 +4,12 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { type Folder, temporaryFolder } from "../../support/folder";
+import { until } from "../../../clients/poll.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { type Folder, temporaryFolder } from "../../support/folder.ts";
 
-const ROOT = join(__dirname, "..", "..", "..");
-const FIXTURE = join(__dirname, "interrupted.fixture.ts");
+const ROOT = join(import.meta.dirname, "..", "..", "..");
+const FIXTURE = join(import.meta.dirname, "interrupted.fixture.ts");
 
 /** Like pulumi, finishes its work after one SIGINT (here: waits for the file `finish`), and exits on a second. */
 const FAKE_PULUMI = `#!/bin/sh

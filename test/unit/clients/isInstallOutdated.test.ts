@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { isInstallOutdated } from "../../../clients/isInstallOutdated";
-import { temporaryFolder } from "../../support/folder";
+import { isInstallOutdated } from "../../../clients/isInstallOutdated.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 test("the installed build of ha-cluster is compared with package-lock.json by commit or checksum", (t) => {
   const folder = temporaryFolder();

@@ -4,16 +4,16 @@ import { once } from "node:events";
 import { mkdirSync, readdirSync, statSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { until } from "../../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../../clients/project";
-import { temporaryFolder } from "../../support/folder";
+import { until } from "../../../clients/poll.ts";
+import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 /* While a command runs, the private SSH key for all servers is stored in a temporary file. */
 
-const ROOT = join(__dirname, "..", "..", "..");
+const ROOT = join(import.meta.dirname, "..", "..", "..");
 const PROGRAM = `
-  const { installSignalHandlers } = require("./clients/interruption");
-  const { SshClient } = require("./clients/ssh/sshClient");
+  const { installSignalHandlers } = require("./clients/interruption.ts");
+  const { SshClient } = require("./clients/ssh/sshClient.ts");
   installSignalHandlers();
   new SshClient({ sshPrivateKey: "key", sshKnownHosts: [], ssh: {} });
   setInterval(() => {}, 1000);`;
@@ -65,7 +65,7 @@ test("a killed command's private folder is deleted after an hour, and those of r
     made(`ha-cluster-y-${ended}-abc123`, 2),
   ];
   const env = { ...process.env, TMPDIR: folder.path };
-  const program = `require("./clients/privateFolder").createPrivateFolder("x")`;
+  const program = `require("./clients/privateFolder.ts").createPrivateFolder("x")`;
   const { status } = spawnSync(process.execPath, ["--require", TYPESCRIPT_LOADER, "--eval", program], {
     cwd: ROOT,
     env,
@@ -80,7 +80,7 @@ test("a running command keeps its folder fresh, for commands in a container that
     const { statSync, utimesSync } = require("node:fs");
     const { timers } = require("node:test").mock;
     timers.enable({ apis: ["setInterval"] });
-    const path = require("./clients/privateFolder").createPrivateFolder("z");
+    const path = require("./clients/privateFolder.ts").createPrivateFolder("z");
     utimesSync(path, 0, 0);
     timers.tick(30 * 60_000);
     process.on("beforeExit", () => (process.exitCode = statSync(path).mtimeMs > 0 ? 0 : 1));`;

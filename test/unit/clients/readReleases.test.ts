@@ -15,11 +15,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { createPlan } from "../../../core/plan/plan";
-import { type ReleaseReadResult, readReleases, type DeployedReleases } from "../../../clients/readReleases";
-import { describeReleaseChanges, listReleaseNameInputs, toRecordedReleases } from "../../../core/tiers/app/release";
-import { writeDamagedArchives } from "../../support/damagedArchives";
-import { dualStack, specOf } from "../../support/specs";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { type ReleaseReadResult, readReleases, type DeployedReleases } from "../../../clients/readReleases.ts";
+import { describeReleaseChanges, listReleaseNameInputs, toRecordedReleases } from "../../../core/tiers/app/release.ts";
+import { writeDamagedArchives } from "../../support/damagedArchives.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
 
 const NOTHING_DEPLOYED: DeployedReleases = { servers: [], releases: {}, uploadedReleases: {} };
 
@@ -82,7 +82,7 @@ with zipfile.ZipFile(sys.argv[1], "w") as archive:
 }
 
 function unzip(name: string, into: string): void {
-  const script = join(__dirname, "../../../core/tiers/app/node/unzip-release.py");
+  const script = join(import.meta.dirname, "../../../core/tiers/app/server/unzip-release.py");
   execFileSync("python3", [script, join(folder, name), join(folder, into)], { stdio: "pipe" });
 }
 

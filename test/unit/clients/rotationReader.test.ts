@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RotationReader } from "../../../clients/rotationReader";
+import { RotationReader } from "../../../clients/rotationReader.ts";
 
 /** Formats the output of `rotation.sh show` from rows of "BACKEND,SERVER,STATUS". */
 function show(rows: string[], drained = ""): Promise<string> {

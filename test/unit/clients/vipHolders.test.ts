@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { holdsVip } from "../../../clients/vipHolders";
+import { holdsVip } from "../../../clients/vipHolders.ts";
 
 test("holdsVip does not match part of an address, a different interface or a different prefix length", () => {
   const shown = ["eth0 203.0.113.100/32", "eth0 2001:db8::10/128"];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { describe, test } from "node:test";
-import { FakeGaleraNode, NODES, UUID } from "../core/tiers/database/galera/node/galeraNodes";
+import { FakeGaleraNode, NODES, UUID } from "../core/tiers/database/galera/server/galeraNodes.ts";
 
 /* During an upgrade, Galera nodes with old and new scripts read each other's status. The lines below are those of 1ccc81ab. */
 

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import "./block-network.js";
-import { type Config, ROOT, type StateResource } from "./released";
-import { engineConfig, type Sandbox } from "./sandbox";
+import { type Config, ROOT, type StateResource } from "./released.ts";
+import { engineConfig, type Sandbox } from "./sandbox.ts";
 
 interface ProgramRun {
   state?: readonly StateResource[];
@@ -55,7 +55,7 @@ export async function runProgram(
     const values = engineConfig(config);
     pulumi.runtime.setAllConfig(values, Object.keys(values));
     const resources = recordResources(pulumi.runtime.getMonitor() as unknown as Monitor);
-    const main = createRequire(__filename)(join(ROOT, "main.js")) as () => Promise<Config>;
+    const main = createRequire(import.meta.filename)(join(ROOT, "main.js")) as () => Promise<Config>;
     process.chdir(sandbox.path);
     let failure: Error | undefined;
     await pulumi.runtime.runInPulumiStack(() =>

@@ -12,7 +12,7 @@ import { parse } from "yaml";
 
 const RELEASES = ["1ccc81ab", "65dddb98", "a8e81376"] as const;
 
-export const ROOT = join(__dirname, "..", "..", "..");
+export const ROOT = join(import.meta.dirname, "..", "..", "..");
 
 export type Config = Record<string, unknown>;
 
@@ -27,7 +27,7 @@ export interface StateResource {
 }
 
 function readReleased(name: string): Buffer {
-  return readFileSync(join(__dirname, "released", name));
+  return readFileSync(join(import.meta.dirname, "released", name));
 }
 
 export const STACKS = parse(readReleased("stacks.yaml").toString(), { merge: true }) as Record<
@@ -43,7 +43,7 @@ export function releasedState(release: (typeof RELEASES)[number] = "1ccc81ab", s
 /** Fails if a line of any release's `NAME.txt` is missing from `actual`. Additional lines are allowed. */
 export function assertStillHas(name: string, actual: readonly string[]): void {
   const paths = RELEASES.map((release) => `${release}/${name}.txt`).filter((path) =>
-    existsSync(join(__dirname, "released", path)),
+    existsSync(join(import.meta.dirname, "released", path)),
   );
   assert.ok(paths.length > 0, `No release recorded ${name}.txt`);
   const released = paths.flatMap((path) => readReleased(path).toString().trimEnd().split("\n"));

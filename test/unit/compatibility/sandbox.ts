@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after } from "node:test";
-import { temporaryFolder } from "../../support/folder";
-import type { Config, StateResource } from "./released";
+import { temporaryFolder } from "../../support/folder.ts";
+import type { Config, StateResource } from "./released.ts";
 
 const PULUMI = `#!/bin/sh
 folder=$(dirname "$0")/..
@@ -31,7 +31,7 @@ export class Sandbox {
       PATH: `${bin}:${process.env["PATH"]!}`,
       HOME: this.path,
       OS_AUTH_URL: "http://127.0.0.1:1/v3",
-      NODE_OPTIONS: `--require ${JSON.stringify(join(__dirname, "block-network.js"))}`,
+      NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "block-network.js"))}`,
     };
   }
 

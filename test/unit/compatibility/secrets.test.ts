@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { test } from "node:test";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { assertStillHas } from "./released";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { assertStillHas } from "./released.ts";
 
 const ROOT_SECRET = "fGh2-of-the-tests-9xQ7-32-long-Lm4P";
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { describeLostAccess } from "../../../core/diff/describeLostAccess";
-import { parseDeployedState } from "../../../core/state/parseState";
-import { readServedSites } from "../../../core/state/legacy/readServedSites";
-import { validateAndPlan } from "../../../core/plan/load";
-import type { Plan } from "../../../core/plan/plan";
-import { listDistinctSites, planServedSite } from "../../../core/plan/servedSite";
-import { type Config, releasedState, STACKS } from "./released";
-import { Sandbox } from "./sandbox";
+import { describeLostAccess } from "../../../core/tiers/balancer/diff/describeLostAccess.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import { readServedSites } from "../../../core/state/legacy/readServedSites.ts";
+import { validateAndPlan } from "../../../core/plan/load.ts";
+import type { Plan } from "../../../core/plan/plan.ts";
+import { listDistinctSites, planServedSite } from "../../../core/tiers/balancer/plan/servedSite.ts";
+import { type Config, releasedState, STACKS } from "./released.ts";
+import { Sandbox } from "./sandbox.ts";
 
 const sandbox = new Sandbox();
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseNewSnapshotId } from "../../../operations/backup/pointInTime";
-import { restoreFromBackup } from "../../../operations/backup/restore";
-import { formatRunNote, parseRunNote } from "../../../core/diff/author";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { parseNewSnapshotId } from "../../../commands/backup/pointInTime.ts";
+import { restoreFromBackup } from "../../../commands/restore/restore.ts";
+import { formatRunNote, parseRunNote } from "../../../core/diff/author.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
 
 /* Servers keep the scripts of 1ccc81ab until the next `pulumi up`. The texts below are what those scripts print. */
 

@@ -1,7 +1,7 @@
 import { test } from "node:test";
-import { listSchemaKeys } from "../../../core/config/schema/introspect";
-import { stackFileSchema } from "../../../core/config/schema/stackFile";
-import { assertStillHas } from "./released";
+import { listSchemaKeys } from "../../../core/config/schema/introspect.ts";
+import { stackFileSchema } from "../../../core/config/schema/stackFile.ts";
+import { assertStillHas } from "./released.ts";
 
 test("the stack file accepts every released key", () => {
   const keys = listSchemaKeys(stackFileSchema).map(({ key }) => key);

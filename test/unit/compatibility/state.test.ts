@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { runProgram } from "./program";
-import { assertStillHas, type Config, releasedState, STACKS, type StateResource } from "./released";
-import { Sandbox } from "./sandbox";
-import { listStoredValues, resourceName } from "./stored-values";
+import { runProgram } from "./program.ts";
+import { assertStillHas, type Config, releasedState, STACKS, type StateResource } from "./released.ts";
+import { Sandbox } from "./sandbox.ts";
+import { listStoredValues, resourceName } from "./stored-values.ts";
 
 const DUAL_STACK = STACKS["dual-stack"];
 

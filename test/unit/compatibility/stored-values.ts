@@ -1,4 +1,4 @@
-import { listFields, type StateResource } from "./released";
+import { listFields, type StateResource } from "./released.ts";
 
 /** Replaces Pulumi's secret wrappers by their values. */
 export function reveal(value: unknown): unknown {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../core/plan/plan";
-import { type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release";
-import { ALL_SECRETS } from "../../support/changes";
-import { appHost, stackOnExistingHosts, specOf } from "../../support/specs";
-import { stateOfHosts } from "../../support/state";
-import { parseDeployedState } from "../../../core/state/parseState";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release.ts";
+import { ALL_SECRETS } from "../../support/changes.ts";
+import { appHost, stackOnExistingHosts, specOf } from "../../support/specs.ts";
+import { stateOfHosts } from "../../support/state.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 const JUMP = {
   host: "203.0.113.9",
@@ -43,7 +43,7 @@ describe("resource graph of applications on existing hosts", () => {
       },
       call: ({ token, inputs: its }) => ({ ...(its as object), id: token }),
     });
-    const { Cluster } = await import("../../../components/cluster");
+    const { Cluster } = await import("../../../components/cluster.ts");
     await pulumi.runtime.runInPulumiStack(() => {
       // Pulumi's mocks do not receive resource options, so record them here.
       pulumi.runtime.registerStackTransformation(({ name, opts }) => {
@@ -53,7 +53,7 @@ describe("resource graph of applications on existing hosts", () => {
         );
         return undefined;
       });
-      const packed = () => Promise.resolve({ path: __filename, sha256: "5ha", kib: 5 });
+      const packed = () => Promise.resolve({ path: import.meta.filename, sha256: "5ha", kib: 5 });
       const app: Release = {
         from: "shop",
         path: "releases/shop-1",

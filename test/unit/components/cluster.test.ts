@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { renderConfigTextByServer } from "../../../core/diff/files";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { listRuleSources } from "../../../core/plan/firewall";
-import { createPlan } from "../../../core/plan/plan";
-import { compactBundle, isScript } from "../../../core/render/bundle";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { DATABASE_ENGINES } from "../../../core/tiers/database/engines";
-import { RUNTIMES } from "../../../core/tiers/app/runtimes";
-import { BACKUP, dualStack, specOf } from "../../support/specs";
-import { parseDeployedState } from "../../../core/state/parseState";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../../core/diff/files.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { listRuleSources } from "../../../core/plan/firewall.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { compactBundle, isScript } from "../../../core/push/render/bundle.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { DATABASE_ENGINES } from "../../../core/tiers/database/engines.ts";
+import { RUNTIMES } from "../../../core/tiers/app/runtimes.ts";
+import { BACKUP, dualStack, specOf } from "../../support/specs.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 interface RegisteredResource {
   type: string;
@@ -40,7 +40,7 @@ describe("resource graph of a dual-stack cluster", () => {
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
     });
-    const { Cluster } = await import("../../../components/cluster");
+    const { Cluster } = await import("../../../components/cluster.ts");
     await pulumi.runtime.runInPulumiStack(() => {
       // Pulumi's mocks do not receive resource options, so record them here.
       pulumi.runtime.registerStackTransformation(({ name, opts }) => {

@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { createRolloutRecord } from "../../../core/diff/rollout";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { createPlan, type Plan } from "../../../core/plan/plan";
-import { SERVER_SCRIPTS_DIR } from "../../../core/base/file";
-import { createScriptManifest } from "../../../core/render/scripts";
-import { ALL_SECRETS } from "../../support/changes";
-import { dualStack, stackOnExistingHosts, specOf } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/state/parseState";
-import { REMOTE_COMMAND_TYPE, type StateResource, getUrnName } from "../../../core/state/resources";
-import type { RolloutRecord } from "../../../core/state/rolloutRecord";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { createRolloutRecord } from "../../../core/diff/rollout.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { createPlan, type Plan } from "../../../core/plan/plan.ts";
+import { SERVER_SCRIPTS_DIR } from "../../../core/base/file.ts";
+import { createScriptManifest } from "../../../core/push/render/scripts.ts";
+import { ALL_SECRETS } from "../../support/changes.ts";
+import { dualStack, stackOnExistingHosts, specOf } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import { REMOTE_COMMAND_TYPE, type StateResource, getUrnName } from "../../../core/state/resources.ts";
+import type { RolloutRecord } from "../../../core/state/rolloutRecord.ts";
 
 const resources: StateResource[] = [];
 
@@ -36,7 +36,7 @@ async function run(planned: Plan, state: StateResource[]): Promise<StateResource
   const standing = parseDeployedState(state);
   const nodeFiles = readNodeFiles();
   const change = computeClusterChange(planned, standing);
-  const { Cluster } = await import("../../../components/cluster");
+  const { Cluster } = await import("../../../components/cluster.ts");
   resources.length = 0;
   await pulumi.runtime.runInPulumiStack(() => {
     new Cluster("cluster", {

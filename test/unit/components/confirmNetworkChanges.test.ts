@@ -4,10 +4,10 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { Server } from "ssh2";
-import { until } from "../../../clients/poll";
-import { confirmNetworkChanges } from "../../../components/confirmNetworkChanges";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import { runProgram } from "../../support/program";
+import { until } from "../../../clients/poll.ts";
+import { confirmNetworkChanges } from "../../../components/confirmNetworkChanges.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import { runProgram } from "../../support/program.ts";
 
 const keys = new DerivedSecrets("v2.fGh2Kd81mWq0zT9xQ7bV5nLr3Yc6Lm4PjA8sE1uH");
 

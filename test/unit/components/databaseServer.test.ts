@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../core/plan/plan";
-import { ipv4Only, specOf } from "../../support/specs";
-import { parseDeployedState } from "../../../core/state/parseState";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { ipv4Only, specOf } from "../../support/specs.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 const ignoredChanges: Record<string, string[] | undefined> = {};
 const resources: { name: string; inputs: Record<string, unknown> }[] = [];
@@ -18,7 +18,7 @@ before(async () => {
     },
     call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
   });
-  const { Cluster } = await import("../../../components/cluster");
+  const { Cluster } = await import("../../../components/cluster.ts");
   await pulumi.runtime.runInPulumiStack(() => {
     // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ name, opts }) => {

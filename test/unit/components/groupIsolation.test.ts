@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { GroupIsolation } from "../../../components/groupIsolation";
-import type { PlannedAppServer } from "../../../core/plan/plan";
+import { GroupIsolation } from "../../../components/groupIsolation.ts";
+import type { PlannedAppServer } from "../../../core/plan/plan.ts";
 
 const RELEASES = { web: "shop", queue: "shop", api: "api" };
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../core/plan/plan";
-import { sshFingerprint } from "../../../core/secrets/openssh";
-import { dualStack, specOf } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/state/parseState";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { sshFingerprint } from "../../../core/secrets/openssh.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 interface Connection {
   user: string;
@@ -37,7 +37,7 @@ describe("changing the SSH user and the application port in one run", () => {
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
     });
-    const { Cluster } = await import("../../../components/cluster");
+    const { Cluster } = await import("../../../components/cluster.ts");
     await pulumi.runtime.runInPulumiStack(() => {
       const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
       const ssh = { user: "ops", allowedFrom: ["192.0.2.0/24"] };

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../core/plan/plan";
-import { DerivedSecrets } from "../../../core/secrets/derive";
-import type { KeyPair } from "../../../core/secrets/openssh";
-import { renderDatabaseCertificates } from "../../../core/tiers/database/render/tls";
-import { ALL_SECRETS } from "../../support/changes";
-import { dualStack, specOf } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/state/parseState";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { DerivedSecrets } from "../../../core/secrets/derive.ts";
+import type { KeyPair } from "../../../core/secrets/openssh.ts";
+import { renderDatabaseCertificates } from "../../../core/tiers/database/render/tls.ts";
+import { ALL_SECRETS } from "../../support/changes.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 /** Pulumi is mocked: these tests check only which commands are declared, and in which order. */
 describe("rotating the database password, the SSH client key and the host keys", () => {
@@ -45,7 +45,7 @@ describe("rotating the database password, the SSH client key and the host keys",
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
     });
-    const { Cluster } = await import("../../../components/cluster");
+    const { Cluster } = await import("../../../components/cluster.ts");
     await pulumi.runtime.runInPulumiStack(() => {
       new Cluster("cluster", {
         plan: planned,

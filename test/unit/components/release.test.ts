@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../core/plan/plan";
-import { type PackedArchive, type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release";
-import { dualStack, specOf } from "../../support/specs";
-import { parseDeployedState } from "../../../core/state/parseState";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { type PackedArchive, type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 const SHOP = "releases/shop-0123456789ab";
 const API = "releases/api-0123456789ab";
@@ -24,7 +24,7 @@ before(async () => {
     },
     call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
   });
-  const { Cluster } = await import("../../../components/cluster");
+  const { Cluster } = await import("../../../components/cluster.ts");
   await pulumi.runtime.runInPulumiStack(() => {
     // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ name, opts }) => {
@@ -35,7 +35,7 @@ before(async () => {
     });
     const packed = (): Promise<PackedArchive> => {
       archiveCount += 1;
-      return Promise.resolve({ path: __filename, sha256: "5ha", kib: 5 });
+      return Promise.resolve({ path: import.meta.filename, sha256: "5ha", kib: 5 });
     };
     const releases: Record<string, Release> = {
       shop: { from: "shop", path: SHOP, files: "1 a\n", archive: { kind: "tar", kib: 12, packed } },

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { deployedLayout } from "../../../core/diff/deployedLayout";
-import { declareInRolloutOrder } from "../../../components/rolloutOrder";
-import { validate } from "../../../core/config/validate";
-import { createPlan, listServers } from "../../../core/plan/plan";
-import { scaledRunCount, fc } from "../../support/randomCases";
-import { dualStack, WITH_QUORUM_RISK, type RawStack, specOf, WITH_WITNESS } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/state/parseState";
-import type { StateResource } from "../../../core/state/resources";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { deployedLayout } from "../../../core/diff/deployedLayout.ts";
+import { declareInRolloutOrder } from "../../../components/rolloutOrder.ts";
+import { validate } from "../../../core/config/validate.ts";
+import { createPlan, listServers } from "../../../core/plan/plan.ts";
+import { scaledRunCount, fc } from "../../support/randomCases.ts";
+import { dualStack, WITH_QUORUM_RISK, type RawStack, specOf, WITH_WITNESS } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import type { StateResource } from "../../../core/state/resources.ts";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../core/diff/change";
-import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../core/plan/plan";
-import { dualStack, specOf } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import { parseDeployedState } from "../../../core/state/parseState";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 interface Connection {
   host: string;
@@ -26,7 +26,7 @@ describe("load balancers that move to another external network", () => {
       },
       call: ({ inputs }) => ({ ...(inputs as object), id: `id-of-${JSON.stringify(inputs)}` }),
     });
-    const { Cluster } = await import("../../../components/cluster");
+    const { Cluster } = await import("../../../components/cluster.ts");
     await pulumi.runtime.runInPulumiStack(() => {
       const external = {
         ipv4: { cidr: "192.0.2.0/24", gateway: "192.0.2.1", former: "203.0.113.0/24" },

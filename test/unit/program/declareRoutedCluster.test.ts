@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import program from "../../../index";
-import { checkFrontNetworkUnchanged } from "../../../core/diff/checks/identity";
-import { deployedLayout } from "../../../core/diff/deployedLayout";
-import { parseDeployedState } from "../../../core/state/parseState";
-import { describePlan } from "../../../core/plan/describe";
-import { validateAndPlan } from "../../../core/plan/load";
-import { listDrillTargets } from "../../../operations/drill/targets";
-import type { ClusterOutputs } from "../../../program/declareCluster";
-import { BOOKWORM, cloud, setMockImages } from "../../support/mockCloud";
-import { runProgram } from "../../support/program";
-import { dualStack, type RawStack } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import type { StateResource } from "../../../core/state/resources";
+import program from "../../../index.ts";
+import { checkFrontNetworkUnchanged } from "../../../core/diff/checks/identity.ts";
+import { deployedLayout } from "../../../core/diff/deployedLayout.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import { describePlan } from "../../../core/plan/describe.ts";
+import { validateAndPlan } from "../../../core/plan/load.ts";
+import { listDrillTargets } from "../../../commands/drill/targets.ts";
+import type { ClusterOutputs } from "../../../program/declareCluster.ts";
+import { BOOKWORM, cloud, setMockImages } from "../../support/mockCloud.ts";
+import { runProgram } from "../../support/program.ts";
+import { dualStack, type RawStack } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import type { StateResource } from "../../../core/state/resources.ts";
 
 const VIP = { ipv4: "203.0.113.21", ipv6: "2001:db8:48:7::c000:215" };
 

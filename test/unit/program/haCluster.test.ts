@@ -3,11 +3,11 @@ import { after, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { local } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import program from "../../../index";
-import { HaCluster } from "../../../program/haCluster";
-import { BOOKWORM, installCloudMocks, setMockImages } from "../../support/mockCloud";
-import { runProgram } from "../../support/program";
-import { dualStack } from "../../support/specs";
+import program from "../../../index.ts";
+import { HaCluster } from "../../../program/haCluster.ts";
+import { BOOKWORM, installCloudMocks, setMockImages } from "../../support/mockCloud.ts";
+import { runProgram } from "../../support/program.ts";
+import { dualStack } from "../../support/specs.ts";
 
 const config = dualStack({
   services: { web: { http: 80, servers: "app" } },

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseDeployedCluster } from "../../../clients/pulumi/deployed";
-import type { SshServer } from "../../../clients/ssh/sshPool";
-import { parseDeployedState } from "../../../core/state/parseState";
-import { withSecretVersions } from "../../../core/diff/rootSecret";
-import { validateAndPlan } from "../../../core/plan/load";
-import { DEPLOY_SETTINGS_FILE } from "../../../core/tiers/app/deployKeys";
-import { listCloudServers } from "../../../program/lockCluster";
-import { releasedState, STACKS } from "../compatibility/released";
-import { ServerConfig } from "../../../core/state/ServerFiles";
+import { parseDeployedCluster } from "../../../clients/pulumi/deployed.ts";
+import type { SshServer } from "../../../clients/ssh/sshPool.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import { withSecretVersions } from "../../../core/diff/rootSecret.ts";
+import { validateAndPlan } from "../../../core/plan/load.ts";
+import { DEPLOY_SETTINGS_FILE } from "../../../core/tiers/app/deployKeys.ts";
+import { listCloudServers } from "../../../program/lockCluster.ts";
+import { releasedState, STACKS } from "../compatibility/released.ts";
+import { ServerConfig } from "../../../core/state/ServerFiles.ts";
 
 function listLogins(servers: readonly SshServer[]): string[] {
   return servers

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import { stringify } from "yaml";
-import program from "../../../index";
-import { createPlan } from "../../../core/plan/plan";
-import { keyPairFromSeed } from "../../../core/secrets/openssh";
-import { loadStack } from "../../../program/loadStack";
-import { readRunOptions } from "../../../program/options";
-import { BOOKWORM, cloud, setMockImages, TRIXIE } from "../../support/mockCloud";
-import { ACCEPTED_QUORUM_RISK } from "../../support/changes";
-import { FOREIGN_ADDRESS, newPrivateKey, runProgram, type Scenario } from "../../support/program";
-import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../support/specs";
-import { stateOf } from "../../support/state";
-import type { StateResource } from "../../../core/state/resources";
+import program from "../../../index.ts";
+import { createPlan } from "../../../core/plan/plan.ts";
+import { keyPairFromSeed } from "../../../core/secrets/openssh.ts";
+import { loadStack } from "../../../program/loadStack.ts";
+import { readRunOptions } from "../../../program/options.ts";
+import { BOOKWORM, cloud, setMockImages, TRIXIE } from "../../support/mockCloud.ts";
+import { ACCEPTED_QUORUM_RISK } from "../../support/changes.ts";
+import { FOREIGN_ADDRESS, newPrivateKey, runProgram, type Scenario } from "../../support/program.ts";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../support/specs.ts";
+import { stateOf } from "../../support/state.ts";
+import type { StateResource } from "../../../core/state/resources.ts";
 
 const ROOT_SECRET = "v2.fGh2Kd81mWq0zT9xQ7bV5nLr3Yc6Lm4PjA8sE1uH";
 const COMMON = { certificates: {}, services: { web: { http: 80, servers: "app" } }, rootSecret: ROOT_SECRET };

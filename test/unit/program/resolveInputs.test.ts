@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { resolveInputs } from "../../../program/resolveInputs";
+import { resolveInputs } from "../../../program/resolveInputs.ts";
 
 test("resolves promises and Outputs at any depth, and drops undefined keys", async () => {
   const vips = pulumi.output("www").apply((name) => ({ [name]: { ipv4: Promise.resolve("203.0.113.100") } }));

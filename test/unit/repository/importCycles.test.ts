@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { preProcessFile } from "typescript";
 
-const ROOT = join(__dirname, "../../..");
+const ROOT = join(import.meta.dirname, "../../..");
 
 /** Maps each file to the files that it imports. */
 type Imports = ReadonlyMap<string, readonly string[]>;

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-const ROOT = join(__dirname, "../../..");
+const ROOT = join(import.meta.dirname, "../../..");
 
 test("every repository file that a comment or document mentions exists", () => {
   const listed = execFileSync("git", ["ls-files"], { cwd: ROOT, encoding: "utf8" })

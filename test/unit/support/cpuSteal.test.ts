@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type CpuReading, stolenCpuFraction } from "../../support/cpuSteal";
+import { type CpuReading, stolenCpuFraction } from "../../support/cpuSteal.ts";
 
 const read = (at: number, user: number, idle: number, steal: number): CpuReading => ({
   at,

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../support/folder";
-import { recordImpactResult, type ImpactResult } from "../../support/impactTable";
-import { type MonitorSummary, MonitorTally } from "../../support/monitors/lines";
+import { temporaryFolder } from "../../support/folder.ts";
+import { recordImpactResult, type ImpactResult } from "../../support/impactTable.ts";
+import { type MonitorSummary, MonitorTally } from "../../support/monitors/lines.ts";
 
 function createSummary(witness: string, also: Partial<MonitorSummary> = {}): MonitorSummary {
   return { witness, beats: 10, renewed: 0, breaks: [], refused: [], silence: 20, ...also };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RequestAttempt } from "../../../operations/traffic/gap";
-import { assertOnlyVipMoveResets, parseVipMoveTimes } from "../../support/vipMoves";
+import type { RequestAttempt } from "../../../commands/drill/traffic/gap.ts";
+import { assertOnlyVipMoveResets, parseVipMoveTimes } from "../../support/vipMoves.ts";
 
 const START = 1_795_741_700_000;
 

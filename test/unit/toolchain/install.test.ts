@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { parse } from "yaml";
-import { ROOT } from "../../../clients/lab/paths";
-import { temporaryFolder } from "../../support/folder";
+import { ROOT } from "../../../clients/lab/paths.ts";
+import { temporaryFolder } from "../../support/folder.ts";
 
 const folder = temporaryFolder();
 after(() => folder.remove());

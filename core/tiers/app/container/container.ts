@@ -1,8 +1,8 @@
-import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { quoteSystemdArgument } from "../../../base/shell";
-import { sortUnique } from "../../../base/sortUnique";
-import { normalizeReleasePath } from "../options";
-import { type AppService, CURRENT_RELEASE_SYMLINK, type Runtime, type RuntimeSettings } from "../runtime";
+import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { quoteSystemdArgument } from "../../../base/shell.ts";
+import { sortUnique } from "../../../base/sortUnique.ts";
+import { normalizeReleasePath } from "../options.ts";
+import { type AppService, CURRENT_RELEASE_SYMLINK, type Runtime, type RuntimeSettings } from "../runtime.ts";
 
 /** The name in the group's `secrets` that holds the password of `registry.user`. The application does not get it. */
 export const REGISTRY_PASSWORD_VARIABLE = "REGISTRY_PASSWORD";

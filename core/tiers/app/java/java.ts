@@ -1,5 +1,5 @@
-import { file } from "../../../base/file";
-import { MAX_HEADER_COUNT } from "../proxy/proxySettings";
+import { file } from "../../../base/file.ts";
+import { MAX_HEADER_COUNT } from "../proxy/proxySettings.ts";
 import {
   CURRENT_RELEASE_SYMLINK,
   type AppService,
@@ -7,7 +7,7 @@ import {
   renderExecStartInRelease,
   type Runtime,
   type RuntimeSettings,
-} from "../runtime";
+} from "../runtime.ts";
 
 const TOMCAT_CONFIG = "/etc/app/tomcat.xml";
 const TOMCAT_BIN = "/usr/share/tomcat10/bin";

@@ -1,7 +1,7 @@
-import { type ConfigFile, file } from "../../../base/file";
-import { sortUnique } from "../../../base/sortUnique";
-import { normalizeReleasePath } from "../options";
-import type { RuntimeSettings } from "../runtime";
+import { type ConfigFile, file } from "../../../base/file.ts";
+import { sortUnique } from "../../../base/sortUnique.ts";
+import { normalizeReleasePath } from "../options.ts";
+import type { RuntimeSettings } from "../runtime.ts";
 
 // A data folder is a shared or writable one. Visitors may be able to put files there, so none of them runs as a script.
 

@@ -1,14 +1,14 @@
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type RequestCapacity, withWorkerSizing, WORKER_TOTAL_FILE } from "../capacity";
-import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime";
-import { DATA_FOLDER_SECTIONS_PATH, GUARD_DATA_FOLDER_LUA, renderDataFolderList } from "./dataFolders";
-import { JOIN_HEADERS_LUA } from "./longHeaders";
-import { checkPhpSetting, PHP_INI_ENVIRONMENT, PHP_INI_PATH, renderPhpIni, renderPoolSettings } from "./phpSettings";
-import { PLAIN_FILES_LUA } from "./plainFiles";
-import { PREPEND_POOL_SETTINGS, renderPrependFile, storesSessions } from "./prependFile";
-import { APACHE_HOOKS_PATH, renderApacheConfig } from "./renderApacheConfig";
-import { FPM_SOCKET_PATH, SCRIPT_GUARD_LUA } from "./scriptGuard";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type RequestCapacity, withWorkerSizing, WORKER_TOTAL_FILE } from "../capacity.ts";
+import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime.ts";
+import { DATA_FOLDER_SECTIONS_PATH, GUARD_DATA_FOLDER_LUA, renderDataFolderList } from "./dataFolders.ts";
+import { JOIN_HEADERS_LUA } from "./longHeaders.ts";
+import { checkPhpSetting, PHP_INI_ENVIRONMENT, PHP_INI_PATH, renderPhpIni, renderPoolSettings } from "./phpSettings.ts";
+import { PLAIN_FILES_LUA } from "./plainFiles.ts";
+import { PREPEND_POOL_SETTINGS, renderPrependFile, storesSessions } from "./prependFile.ts";
+import { APACHE_HOOKS_PATH, renderApacheConfig } from "./renderApacheConfig.ts";
+import { FPM_SOCKET_PATH, SCRIPT_GUARD_LUA } from "./scriptGuard.ts";
 
 const APACHE_CONFIG = "/etc/app/apache.conf";
 const FPM_CONFIG = "/etc/app/php-fpm.conf";

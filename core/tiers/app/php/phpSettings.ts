@@ -1,5 +1,5 @@
-import type { FieldValidationError } from "../../../base/fields";
-import { readShellConstant } from "../../../base/shell";
+import type { FieldValidationError } from "../../../base/fields.ts";
+import { readShellConstant } from "../../../base/shell.ts";
 
 /** php.ini directives by name. */
 type PhpSettings = Readonly<Record<string, string | number | boolean>>;

@@ -1,4 +1,4 @@
-import { PRIVATE_FILE_PATTERN } from "../privateFiles";
+import { PRIVATE_FILE_PATTERN } from "../privateFiles.ts";
 
 /** mod_lua limits the number of capturing groups. */
 const PRIVATE_FILE_REGEX = PRIVATE_FILE_PATTERN.replaceAll(/\((?!\?)/g, "(?:");

@@ -1,9 +1,9 @@
-import { type ConfigFile, file } from "../../../base/file";
-import type { AppOptions } from "../options";
-import type { RuntimeSettings } from "../runtime";
-import { findGroupAccount } from "../../database/users/groupAccounts";
-import { SPLIT_HEADERS_PHP } from "./longHeaders";
-import { renderSessionHandler } from "./sessionHandler";
+import { type ConfigFile, file } from "../../../base/file.ts";
+import type { AppOptions } from "../options.ts";
+import type { RuntimeSettings } from "../runtime.ts";
+import { findGroupAccount } from "../../database/users/groupAccounts.ts";
+import { SPLIT_HEADERS_PHP } from "./longHeaders.ts";
+import { renderSessionHandler } from "./sessionHandler.ts";
 
 const PREPEND_PATH = "/etc/app/prepend.php";
 

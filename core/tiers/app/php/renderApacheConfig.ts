@@ -1,9 +1,9 @@
-import { normalizeReleasePath } from "../options";
-import { MAX_HEADER_COUNT, NO_RESPONSE_HEADER, PROXIED_HTTPS_ADDRESS } from "../proxy/proxySettings";
-import { KEEP_ALIVE_SECONDS, type RuntimeSettings } from "../runtime";
-import { DATA_FOLDER_SECTIONS_PATH, renderDataFolderMacro } from "./dataFolders";
-import { computePostLimit } from "./phpSettings";
-import { FPM_WORKER_URL } from "./scriptGuard";
+import { normalizeReleasePath } from "../options.ts";
+import { MAX_HEADER_COUNT, NO_RESPONSE_HEADER, PROXIED_HTTPS_ADDRESS } from "../proxy/proxySettings.ts";
+import { KEEP_ALIVE_SECONDS, type RuntimeSettings } from "../runtime.ts";
+import { DATA_FOLDER_SECTIONS_PATH, renderDataFolderMacro } from "./dataFolders.ts";
+import { computePostLimit } from "./phpSettings.ts";
+import { FPM_WORKER_URL } from "./scriptGuard.ts";
 
 export const APACHE_HOOKS_PATH = "/etc/app/apache.lua";
 

@@ -1,4 +1,4 @@
-import { FILES_ONLY } from "../proxy/proxySettings";
+import { FILES_ONLY } from "../proxy/proxySettings.ts";
 
 export const FPM_SOCKET_PATH = "/run/app-php/php.sock";
 export const FPM_WORKER_URL = `unix:${FPM_SOCKET_PATH}|fcgi://php`;

@@ -1,11 +1,11 @@
 import { posix } from "node:path";
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { CURRENT_RELEASE_SYMLINK } from "../runtime";
-import { isStaticSite } from "../runtimeShorthands";
-import { PROXIED_APP_ENDPOINT, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings";
-import { renderMainNginx, renderSharedNginx, renderSiteNginx } from "./renderNginx";
-import { renderProxyHaproxy } from "./renderProxyHaproxy";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { CURRENT_RELEASE_SYMLINK } from "../runtime.ts";
+import { isStaticSite } from "../runtimeShorthands.ts";
+import { PROXIED_APP_ENDPOINT, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings.ts";
+import { renderMainNginx, renderSharedNginx, renderSiteNginx } from "./renderNginx.ts";
+import { renderProxyHaproxy } from "./renderProxyHaproxy.ts";
 
 // The proxy on an application server. HAProxy listens on the group's port and queues the requests that need a worker.
 // It passes static files and uploads to nginx. The queue is here because only the server knows how many workers it has,

@@ -1,5 +1,5 @@
-import type { RequestCapacity } from "../capacity";
-import type { AppOptions } from "../options";
+import type { RequestCapacity } from "../capacity.ts";
+import type { AppOptions } from "../options.ts";
 
 /** What a group's services require of the proxy on its servers. */
 export interface ProxyTimeouts {

@@ -1,9 +1,9 @@
-import { PRIVATE_FILE_PATTERN } from "../privateFiles";
-import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS } from "../runtime";
-import { getAppRuntime } from "../runtimes";
-import { listStaticFolders, servesStaticFiles } from "../staticFiles";
-import { APPLE_ASSOCIATION_PATH, renderContentTypes } from "./contentTypes";
-import { PROXY_ERROR_HEADER, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings";
+import { PRIVATE_FILE_PATTERN } from "../privateFiles.ts";
+import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS } from "../runtime.ts";
+import { getAppRuntime } from "../runtimes.ts";
+import { listStaticFolders, servesStaticFiles } from "../staticFiles.ts";
+import { APPLE_ASSOCIATION_PATH, renderContentTypes } from "./contentTypes.ts";
+import { PROXY_ERROR_HEADER, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings.ts";
 
 const MIN_HEADER_BUFFER_BYTES = 32_768;
 

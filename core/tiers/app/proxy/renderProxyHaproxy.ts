@@ -1,7 +1,7 @@
-import { hasAsyncWebSockets, hasKnownKeepAlive, isEventDriven } from "../entryPoint";
-import { KEEP_ALIVE_SECONDS } from "../runtime";
-import { getAppRuntime } from "../runtimes";
-import { listSharedUrlPrefixes, listStaticFolders, servesStaticFiles } from "../staticFiles";
+import { hasAsyncWebSockets, hasKnownKeepAlive, isEventDriven } from "../entryPoint.ts";
+import { KEEP_ALIVE_SECONDS } from "../runtime.ts";
+import { getAppRuntime } from "../runtimes.ts";
+import { listSharedUrlPrefixes, listStaticFolders, servesStaticFiles } from "../staticFiles.ts";
 import {
   FILES_ONLY,
   MAX_HEADER_COUNT,
@@ -14,7 +14,7 @@ import {
   type ProxySettings,
   type ProxyTimeouts,
   SKIP_QUEUE_HEADER,
-} from "./proxySettings";
+} from "./proxySettings.ts";
 
 /** The largest request body that HAProxy holds in memory. nginx spools larger ones. */
 const MAX_BUFFERED_BODY_BYTES = 16_384;

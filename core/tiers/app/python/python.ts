@@ -1,5 +1,5 @@
-import { file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import type { RequestCapacity } from "../capacity";
+import { file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import type { RequestCapacity } from "../capacity.ts";
 import {
   CURRENT_RELEASE_SYMLINK,
   KEEP_ALIVE_SECONDS,
@@ -7,9 +7,9 @@ import {
   type AppServiceSettings,
   renderExecStartInRelease,
   type Runtime,
-} from "../runtime";
-import { hasBuildStep } from "../options";
-import { MAX_HEADER_COUNT } from "../proxy/proxySettings";
+} from "../runtime.ts";
+import { hasBuildStep } from "../options.ts";
+import { MAX_HEADER_COUNT } from "../proxy/proxySettings.ts";
 
 const GUNICORN_CONFIG = "/etc/gunicorn.conf.py";
 

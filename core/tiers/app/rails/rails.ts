@@ -1,7 +1,7 @@
-import { file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import type { RequestCapacity } from "../capacity";
-import { CURRENT_RELEASE_SYMLINK, renderExecStartInRelease, type Runtime } from "../runtime";
-import { hasBuildStep } from "../options";
+import { file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import type { RequestCapacity } from "../capacity.ts";
+import { CURRENT_RELEASE_SYMLINK, renderExecStartInRelease, type Runtime } from "../runtime.ts";
+import { hasBuildStep } from "../options.ts";
 
 const PUMA_CONFIG = "/etc/app/puma.rb";
 const ENVIRONMENT_DIRECTIVE =

@@ -1,11 +1,11 @@
-import { RELEASE_TRANSFER_PORT } from "../../../config/spec";
-import type { PlannedAppServer } from "../../../plan/plan";
-import type { ConfigFile } from "../../../base/file";
-import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "./environment";
-import { HAPROXY_AGENT_PORT } from "../agent";
-import { PROXIED_APP_ENDPOINT } from "../proxy/proxySettings";
-import { getAppRuntime } from "../runtimes";
-import { renderManagedPaths } from "../../../render/existing";
+import { RELEASE_TRANSFER_PORT } from "../../../config/spec.ts";
+import type { PlannedAppServer } from "../../../plan/plan.ts";
+import type { ConfigFile } from "../../../base/file.ts";
+import { SECRET_ENVIRONMENT_FILE, APP_DATABASE_CREDENTIALS_FILE } from "./environment.ts";
+import { HAPROXY_AGENT_PORT } from "../agent.ts";
+import { PROXIED_APP_ENDPOINT } from "../proxy/proxySettings.ts";
+import { getAppRuntime } from "../runtimes.ts";
+import { renderManagedPaths } from "../../../hosts/render/existing.ts";
 
 /**
  * Renders the input of adopt.sh, which puts an existing application host under ha-cluster's management.

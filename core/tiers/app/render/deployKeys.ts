@@ -1,10 +1,10 @@
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { sortUnique } from "../../../base/sortUnique";
-import { stripKeyComment } from "../../../config/checks/authorizedKeys";
-import { SSH_PORT } from "../../../plan/firewall";
-import type { Plan, PlannedAppServer } from "../../../plan/plan";
-import { DEPLOY_SETTINGS_FILE, DEPLOY_USER, type DeploySettings } from "../deployKeys";
-import { mustShareUploads } from "../uploadFolders";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { sortUnique } from "../../../base/sortUnique.ts";
+import { stripKeyComment } from "../../../config/checks/authorizedKeys.ts";
+import { SSH_PORT } from "../../../plan/firewall.ts";
+import type { Plan, PlannedAppServer } from "../../../plan/plan.ts";
+import { DEPLOY_SETTINGS_FILE, DEPLOY_USER, type DeploySettings } from "../deployKeys.ts";
+import { mustShareUploads } from "../uploadFolders.ts";
 
 const DEPLOY_KEYS_FILE = "/etc/ssh/ha-deploy-keys";
 const REQUEST_SCRIPT = `${SERVER_SCRIPTS_DIR}/deploy-request.sh`;

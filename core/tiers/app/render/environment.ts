@@ -1,9 +1,9 @@
-import type { PlannedAppServer } from "../../../plan/plan";
-import type { AppServer } from "../../../plan/servers";
-import { type ConfigFile, file } from "../../../base/file";
-import { TMPDIR_ON_DISK } from "../../../base/confinement";
-import { renderRuntimeFiles } from "../runtimes";
-import { renderWorkerUnits } from "./workers";
+import type { PlannedAppServer } from "../../../plan/plan.ts";
+import type { AppServer } from "../../../plan/servers.ts";
+import { type ConfigFile, file } from "../../../base/file.ts";
+import { TMPDIR_ON_DISK } from "../../../base/confinement.ts";
+import { renderRuntimeFiles } from "../runtimes.ts";
+import { renderWorkerUnits } from "./workers.ts";
 
 export const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";
 /** The secrets that ha-cluster itself passes to the application, such as the database password. */
@@ -32,7 +32,7 @@ export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
   ];
   const lines = files.map((path) => `EnvironmentFile=${path}\n`);
   // Load the URLs first, so that `environment` and `secrets` override them. The "Generated from" line is required:
-  // a push keeps an obsolete secret file only while an installed file contains its path (core/scripts/push/files.sh).
+  // a push keeps an obsolete secret file only while an installed file contains its path (core/push/server/files.sh).
   if (node.connectionUrls)
     lines.unshift(`# Generated from ${URL_TEMPLATES_FILE}\nEnvironmentFile=${CONNECTION_URLS_FILE}\n`);
   // Unset DATABASE_PASSWORD. An application that still read it instead of the password file would work until the

@@ -1,6 +1,6 @@
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import type { AppServer } from "../../../plan/servers";
-import { renderWorkerUnits } from "./workers";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import type { AppServer } from "../../../plan/servers.ts";
+import { renderWorkerUnits } from "./workers.ts";
 
 const DROP_IN = `[Service]
 ExecStopPost=-${SERVER_SCRIPTS_DIR}/wait-for-processes.sh

@@ -1,7 +1,7 @@
-import type { Backend, HaproxyPlan } from "../../../plan/haproxy";
-import type { HttpCheck } from "../../../plan/health";
-import type { PlannedAppServer } from "../../../plan/plan";
-import { HTTP_CHECK_DEFAULTS } from "../../../plan/timers";
+import type { Backend, HaproxyPlan } from "../../balancer/plan/haproxy.ts";
+import type { HttpCheck } from "../../balancer/plan/health.ts";
+import type { PlannedAppServer } from "../../../plan/plan.ts";
+import { HTTP_CHECK_DEFAULTS } from "../../balancer/plan/timers.ts";
 
 export const HEALTH_CHECKS_FILE = "/etc/ha-cluster/health";
 
@@ -9,7 +9,7 @@ export const HEALTH_SETTINGS_FILE = "/etc/ha-cluster/health-settings";
 
 /**
  * The checks that load balancers run against an application server, one per line; see
- * core/tiers/app/node/app-health.sh.
+ * core/tiers/app/server/app-health.sh.
  */
 export function renderHealthCheckList(haproxy: HaproxyPlan, node: PlannedAppServer): string {
   return [...new Set(listServerHealthChecks(haproxy, node).map(formatHealthCheckLine))]

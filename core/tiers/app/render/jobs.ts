@@ -1,16 +1,16 @@
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { parseCronSchedule } from "../../../base/cron";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { quoteSystemdArgument } from "../../../base/shell";
-import { METRICS_PORT } from "../../../plan/haproxy";
-import type { Plan } from "../../../plan/plan";
-import type { AppServer } from "../../../plan/servers";
-import type { DatabaseCluster } from "../../database/cluster";
-import { canWriteOnBothSides } from "../../database/witness";
-import { HAPROXY_AGENT_PORT } from "../agent";
-import { getAppRuntime } from "../runtimes";
-import { APP_RESOURCE_LIMITS } from "./environment";
-import { renderWorkerElectionUnits } from "./workers";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { parseCronSchedule } from "../../../base/cron.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { quoteSystemdArgument } from "../../../base/shell.ts";
+import { METRICS_PORT } from "../../balancer/plan/haproxy.ts";
+import type { Plan } from "../../../plan/plan.ts";
+import type { AppServer } from "../../../plan/servers.ts";
+import type { DatabaseCluster } from "../../database/cluster.ts";
+import { canWriteOnBothSides } from "../../database/witness.ts";
+import { HAPROXY_AGENT_PORT } from "../agent.ts";
+import { getAppRuntime } from "../runtimes.ts";
+import { APP_RESOURCE_LIMITS } from "./environment.ts";
+import { renderWorkerElectionUnits } from "./workers.ts";
 
 /** Renders the units of the scheduled jobs and of the workers' elections, and the settings that they share. */
 export function renderJobFiles(plan: Plan, node: AppServer): ConfigFile[] {

@@ -1,7 +1,7 @@
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { sortUnique } from "../../../base/sortUnique";
-import { type AppOptions, normalizeReleasePath } from "../options";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { sortUnique } from "../../../base/sortUnique.ts";
+import { type AppOptions, normalizeReleasePath } from "../options.ts";
 
 const TIMER = `[Unit]
 Description=Schedule for rotating the application's log files

@@ -1,10 +1,10 @@
-import type { Plan, PlannedAppServer } from "../../../plan/plan";
-import { type ConfigFile, file, secretFile } from "../../../base/file";
-import { renderDeployKeyFiles } from "./deployKeys";
-import { BASE_SYSCTLS, UNSENT_DATA_SYSCTL } from "../../../render/network";
-import type { NftablesOptions } from "../../../render/nftables";
-import { HEALTH_CHECKS_FILE, HEALTH_SETTINGS_FILE, renderHealthCheckList, renderHealthSettings } from "./healthChecks";
-import { renderTickleUnit } from "./tickle";
+import type { Plan, PlannedAppServer } from "../../../plan/plan.ts";
+import { type ConfigFile, file, secretFile } from "../../../base/file.ts";
+import { renderDeployKeyFiles } from "./deployKeys.ts";
+import { BASE_SYSCTLS, UNSENT_DATA_SYSCTL } from "../../../push/render/network.ts";
+import type { NftablesOptions } from "../../../push/render/nftables.ts";
+import { HEALTH_CHECKS_FILE, HEALTH_SETTINGS_FILE, renderHealthCheckList, renderHealthSettings } from "./healthChecks.ts";
+import { renderTickleUnit } from "./tickle.ts";
 import {
   DATABASE_PASSWORD_FILE,
   renderEnvironmentFiles,
@@ -14,10 +14,10 @@ import {
   APP_DATABASE_CREDENTIALS_FILE,
   DATABASE_CA_FILE,
   URL_TEMPLATES_FILE,
-} from "./environment";
-import { databaseUrlTemplates, storeUrlTemplates } from "../connectionUrls";
-import { REGISTRY_PASSWORD_VARIABLE, renderRegistryPasswordFile } from "../container/container";
-import { isTlsLevelAtLeast } from "../../database/tls";
+} from "./environment.ts";
+import { databaseUrlTemplates, storeUrlTemplates } from "../connectionUrls.ts";
+import { REGISTRY_PASSWORD_VARIABLE, renderRegistryPasswordFile } from "../container/container.ts";
+import { isTlsLevelAtLeast } from "../../database/tls.ts";
 import {
   APP_OOM_POLICY_FILE,
   renderAppEnvironment,
@@ -25,20 +25,20 @@ import {
   renderAppPeerAddresses,
   renderReleaseSettingsFiles,
   renderAppHelperUnits,
-} from "./files";
-import { renderSampleAppFiles, type SampleAppFiles } from "../samples";
-import { renderGracefulStopFiles } from "./gracefulStop";
-import { renderJobFiles } from "./jobs";
-import { renderWorkerUnits } from "./workers";
-import { renderRuntimeFiles, getAppRuntime } from "../runtimes";
-import { type DatabaseCluster, requireDatabaseCluster } from "../../database/cluster";
-import { findGroupAccount } from "../../database/users/groupAccounts";
-import { getDatabaseEngine, type DatabaseCredentials, databaseCredentialsOf } from "../../database/engines";
-import { storePasswordVariables, type StorePasswords } from "../../store/render/files";
-import type { Secrets } from "../../../config/spec";
-import { renderSharedFolderFiles } from "./sharedFolders";
-import { MONITORING_PORTS } from "../../monitoring/monitoring";
-import { renderSystemFiles } from "../../../render/system";
+} from "./appFiles.ts";
+import { renderSampleAppFiles, type SampleAppFiles } from "../samples.ts";
+import { renderGracefulStopFiles } from "./gracefulStop.ts";
+import { renderJobFiles } from "./jobs.ts";
+import { renderWorkerUnits } from "./workers.ts";
+import { renderRuntimeFiles, getAppRuntime } from "../runtimes.ts";
+import { type DatabaseCluster, requireDatabaseCluster } from "../../database/cluster.ts";
+import { findGroupAccount } from "../../database/users/groupAccounts.ts";
+import { getDatabaseEngine, type DatabaseCredentials, databaseCredentialsOf } from "../../database/engines.ts";
+import { storePasswordVariables, type StorePasswords } from "../../store/render/storeFiles.ts";
+import type { Secrets } from "../../../config/spec.ts";
+import { renderSharedFolderFiles } from "./sharedFolders.ts";
+import { MONITORING_PORTS } from "../../monitoring/monitoring.ts";
+import { renderSystemFiles } from "../../../push/render/system.ts";
 
 export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples: SampleAppFiles): ConfigFile[] {
   return [

@@ -1,8 +1,8 @@
 import { posix } from "node:path";
-import { type ConfigFile, file } from "../../../base/file";
-import type { AppServer } from "../../../plan/servers";
-import { STORAGE_EXPORT_ROOT } from "../../storage/storage";
-import { listAppUnitPaths } from "./environment";
+import { type ConfigFile, file } from "../../../base/file.ts";
+import type { AppServer } from "../../../plan/servers.ts";
+import { STORAGE_EXPORT_ROOT } from "../../storage/storage.ts";
+import { listAppUnitPaths } from "./environment.ts";
 
 /** The list of shared folders, one per line, which shared-folders.sh reads. Changing it restarts the application. */
 export const SHARED_FOLDERS_FILE = "/etc/ha-cluster/shared-folders";

@@ -1,5 +1,5 @@
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
 
 export const TICKLE_SERVICE = "ha-cluster-tickle.service";
 

@@ -1,10 +1,10 @@
-import type { AppServer } from "../../../plan/servers";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { APP_EXEC_SCRIPT, CURRENT_RELEASE_SYMLINK } from "../runtime";
-import { quoteSystemdArgument } from "../../../base/shell";
-import { hasBuildStep } from "../options";
-import { getAppRuntime } from "../runtimes";
+import type { AppServer } from "../../../plan/servers.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { APP_EXEC_SCRIPT, CURRENT_RELEASE_SYMLINK } from "../runtime.ts";
+import { quoteSystemdArgument } from "../../../base/shell.ts";
+import { hasBuildStep } from "../options.ts";
+import { getAppRuntime } from "../runtimes.ts";
 
 const INSTALL_SECTION = `
 [Install]

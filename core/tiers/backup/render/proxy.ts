@@ -1,13 +1,13 @@
 import { hkdfSync, scryptSync } from "node:crypto";
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import type { Plan } from "../../../plan/plan";
-import { type KeyPair, keyPairFromSeed } from "../../../secrets/openssh";
-import type { DatabaseCluster } from "../../database/cluster";
-import { STORES } from "../../store/stores";
-import type { BackupSecrets } from "../backup";
-import { BACKUP_SETTINGS_FILE, BACKUP_UNITS, renderScheduleSettings } from "../files";
-import { BACKUP_PROXY_PORT, STORAGE_BACKUP_NAME } from "../proxy";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import type { Plan } from "../../../plan/plan.ts";
+import { type KeyPair, keyPairFromSeed } from "../../../secrets/openssh.ts";
+import type { DatabaseCluster } from "../../database/cluster.ts";
+import { STORES } from "../../store/stores.ts";
+import type { BackupSecrets } from "../backup.ts";
+import { BACKUP_SETTINGS_FILE, BACKUP_UNITS, renderScheduleSettings } from "../backupFiles.ts";
+import { BACKUP_PROXY_PORT, STORAGE_BACKUP_NAME } from "../proxy.ts";
 
 /** A server keeps each of these secrets for as long as one of its configuration files contains the path. */
 const SECRET_PATHS = {

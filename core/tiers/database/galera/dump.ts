@@ -9,10 +9,10 @@ import {
   blankOutTokens,
   isWord,
   unquote,
-} from "../dump";
-import type { SqlToken } from "../dump";
-import { DumpCollations } from "./dumpCollations";
-import { TableKeys } from "./tableKeys";
+} from "../dump.ts";
+import type { SqlToken } from "../dump.ts";
+import { DumpCollations } from "./dumpCollations.ts";
+import { TableKeys } from "./tableKeys.ts";
 
 export const MARIADB_DUMP: DumpFormat = {
   dumpProgramNames: "mysqldump or mariadb-dump",

@@ -1,4 +1,4 @@
-import { type DumpReport, isWord, joinSqlTokens, type SqlToken, unquote } from "../dump";
+import { type DumpReport, isWord, joinSqlTokens, type SqlToken, unquote } from "../dump.ts";
 
 /** What `utf8mb4` without a collation means on the cluster, and the equivalent of what it means on MySQL 8. */
 const MARIADB_DEFAULT = "utf8mb4_general_ci";

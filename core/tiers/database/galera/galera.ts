@@ -1,10 +1,10 @@
-import type { DatabaseEngine, UnreplicatedTable } from "../engine";
-import { SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
-import { quoteIfNeeded, readShellConstant, readShellConstantWords } from "../../../base/shell";
-import { NO_CONFIG_FILES_PATTERN } from "../../daemon";
-import { DATABASE_TLS_SETTING } from "../tls";
-import { MARIADB_DUMP } from "./dump";
+import type { DatabaseEngine, UnreplicatedTable } from "../engine.ts";
+import { SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { docs, wholeNumber, booleanSchema } from "../../../base/fields.ts";
+import { quoteIfNeeded, readShellConstant, readShellConstantWords } from "../../../base/shell.ts";
+import { NO_CONFIG_FILES_PATTERN } from "../../daemon.ts";
+import { DATABASE_TLS_SETTING } from "../tls.ts";
+import { MARIADB_DUMP } from "./dump.ts";
 import {
   GALERA_STATIC_UNIT_FILES,
   MARIADB_OPTIONS_FILE,
@@ -13,17 +13,17 @@ import {
   renderMariadbClientFiles,
   GALERA_WITNESS,
   SLOW_QUERY_UNIT,
-} from "./files";
-import { MARIADB_SETTING_RULES } from "./settingRules";
-import { findAccountDrift } from "../users/users";
+} from "./galeraFiles.ts";
+import { MARIADB_SETTING_RULES } from "./settingRules.ts";
+import { findAccountDrift } from "../users/users.ts";
 
 const [SYNCED_WSREP_STATE, SYNCED_WSREP_READY, SYNCED_CLUSTER_STATUS] = readShellConstantWords(
-  "core/tiers/database/galera/node/galera-history.sh",
+  "core/tiers/database/galera/server/galera-history.sh",
   "GALERA_SYNCED",
 ) as [string, string, string];
 
 const ADD_PRIMARY_KEY_SQL = readShellConstant(
-  "core/tiers/database/galera/node/galera-primary-keys.sh",
+  "core/tiers/database/galera/server/galera-primary-keys.sh",
   "GALERA_ADD_PRIMARY_KEY_SQL",
 );
 
@@ -34,7 +34,7 @@ const EMPTY_CLUSTER_UUID_PATTERN = /^[0-]*$/;
 const FLOW_CONTROL_LIMIT = 16;
 
 /** The default `max_connections` of the smallest servers. */
-const MIN_CONNECTIONS = readShellConstant("core/tiers/database/galera/node/galera-sizes.sh", "MIN_CONNECTIONS");
+const MIN_CONNECTIONS = readShellConstant("core/tiers/database/galera/server/galera-sizes.sh", "MIN_CONNECTIONS");
 
 /** MariaDB's default `wait_timeout` and `interactive_timeout`. */
 const DEFAULT_IDLE_SECONDS = 28_800;

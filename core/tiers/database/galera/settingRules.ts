@@ -1,4 +1,4 @@
-import { requireAtLeast, type ServerSettingRule } from "../serverSettings";
+import { requireAtLeast, type ServerSettingRule } from "../serverSettings.ts";
 
 export const MARIADB_SETTING_RULES: ServerSettingRule[] = [
   { names: "skip_name_resolve", cause: "is always on" },

@@ -1,4 +1,4 @@
-import { isWord, type SqlToken, unquote } from "../dump";
+import { isWord, type SqlToken, unquote } from "../dump.ts";
 
 /** Follows the keys of a dumped table. phpMyAdmin adds them, and AUTO_INCREMENT, in separate statements. */
 export class TableKeys {

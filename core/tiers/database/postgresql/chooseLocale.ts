@@ -1,4 +1,4 @@
-import { type DumpReport, type SqlToken, unquote } from "../dump";
+import { type DumpReport, type SqlToken, unquote } from "../dump.ts";
 
 const isBuiltIn = (locale: string): boolean => /^(C|POSIX|C\.UTF-?8|PG_UNICODE_FAST)$/i.test(locale);
 const toInstalledLocale = (locale: string): string => (/^(C|POSIX)$/.test(locale) ? "C" : "C.UTF-8");

@@ -1,4 +1,4 @@
-import { readShellConstant } from "../../../base/shell";
+import { readShellConstant } from "../../../base/shell.ts";
 import {
   filterCodeTokens,
   DumpAdapter,
@@ -11,8 +11,8 @@ import {
   blankOutTokens,
   isWord,
   unquote,
-} from "../dump";
-import { chooseLocale } from "./chooseLocale";
+} from "../dump.ts";
+import { chooseLocale } from "./chooseLocale.ts";
 
 export const POSTGRESQL_DUMP: DumpFormat = {
   dumpProgramNames: "pg_dump",
@@ -26,7 +26,7 @@ export const POSTGRESQL_DUMP: DumpFormat = {
 };
 
 /** Starts the comment in which `ha-cluster export` states the database's locale. */
-const LOCALE_HEADER = readShellConstant("core/tiers/database/postgresql/node/backup-postgresql.sh", "PG_LOCALE_HEADER");
+const LOCALE_HEADER = readShellConstant("core/tiers/database/postgresql/server/backup-postgresql.sh", "PG_LOCALE_HEADER");
 
 const WHITESPACE_PATTERN = /[ \t\r\n]+/y;
 const SQL_WORD_PATTERN = /[\w\x80-\xff][\w$\x80-\xff]*/y;

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { docs, fieldDescriptions, patternStringSchema } from "../../../base/fields";
-import type { EngineSettingDefinition } from "../engine";
-import type { ServerSettings } from "../serverSettings";
+import { docs, fieldDescriptions, patternStringSchema } from "../../../base/fields.ts";
+import type { EngineSettingDefinition } from "../engine.ts";
+import type { ServerSettings } from "../serverSettings.ts";
 
 export const EXTENSION_SETTING_DEFINITIONS: Record<string, EngineSettingDefinition> = {
   extensions: {

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
-import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
-import type { DatabaseEngine } from "../engine";
-import { DATABASE_TLS_SETTING } from "../tls";
-import { POSTGRESQL_DUMP } from "./dump";
-import { EXTENSION_SETTING_DEFINITIONS } from "./extensions";
+import { docs, wholeNumber, booleanSchema } from "../../../base/fields.ts";
+import type { DatabaseEngine } from "../engine.ts";
+import { DATABASE_TLS_SETTING } from "../tls.ts";
+import { POSTGRESQL_DUMP } from "./dump.ts";
+import { EXTENSION_SETTING_DEFINITIONS } from "./extensions.ts";
 import {
   DEFAULT_MAX_CONNECTIONS,
   ETCD_UNIT_PATH,
@@ -15,9 +15,9 @@ import {
   type PostgresqlSettings,
   WATCHDOG_DROP_IN,
   ETCD_WITNESS,
-} from "./files";
-import { POSTGRESQL_SETTING_RULES } from "./settingRules";
-import { findAccountDrift } from "../users/users";
+} from "./postgresqlFiles.ts";
+import { POSTGRESQL_SETTING_RULES } from "./settingRules.ts";
+import { findAccountDrift } from "../users/users.ts";
 
 const DEFAULT_POSTGRESQL_SETTINGS: PostgresqlSettings = {
   strict: false,

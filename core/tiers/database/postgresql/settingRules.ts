@@ -1,4 +1,4 @@
-import { requireAtLeast, type ServerSettingRule } from "../serverSettings";
+import { requireAtLeast, type ServerSettingRule } from "../serverSettings.ts";
 
 export const POSTGRESQL_SETTING_RULES: ServerSettingRule[] = [
   { names: "wal_sender_timeout", cause: "is managed by ha-cluster", hint: "use `database.leaderTtl`" },

@@ -1,7 +1,7 @@
-import type { SecretVersion } from "../../../plan/versions";
-import type { DerivedSecrets } from "../../../secrets/derive";
-import type { DatabaseCluster } from "../cluster";
-import { listGroupAccountNames } from "../users/groupAccounts";
+import type { SecretVersion } from "../../../plan/versions.ts";
+import type { DerivedSecrets } from "../../../secrets/derive.ts";
+import type { DatabaseCluster } from "../cluster.ts";
+import { listGroupAccountNames } from "../users/groupAccounts.ts";
 
 /** Renders the shell variables that tell an engine's `on-demand/passwords.sh` to accept these password versions. */
 export function renderAcceptedDatabasePasswords(

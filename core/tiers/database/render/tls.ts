@@ -1,12 +1,12 @@
-import { type ConfigFile, file, secretFile } from "../../../base/file";
-import type { Plan } from "../../../plan/plan";
-import type { Role } from "../../../plan/servers";
-import type { DerivedSecrets } from "../../../secrets/derive";
-import type { SecretVersion } from "../../../plan/versions";
-import type { DatabaseCluster } from "../cluster";
-import { getDatabaseEngine } from "../engines";
-import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tls";
-import { DATABASE_CA_FILE } from "../../app/render/environment";
+import { type ConfigFile, file, secretFile } from "../../../base/file.ts";
+import type { Plan } from "../../../plan/plan.ts";
+import type { Role } from "../../../plan/servers.ts";
+import type { DerivedSecrets } from "../../../secrets/derive.ts";
+import type { SecretVersion } from "../../../plan/versions.ts";
+import type { DatabaseCluster } from "../cluster.ts";
+import { getDatabaseEngine } from "../engines.ts";
+import { DATABASE_CERTIFICATES_FILE, isTlsLevelAtLeast } from "../tls.ts";
+import { DATABASE_CA_FILE } from "../../app/render/environment.ts";
 
 type DatabaseCertificates = Pick<DerivedSecrets, "databaseCaCertificate" | "databaseCertificates">;
 

@@ -1,8 +1,8 @@
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../daemon";
-import type { DatabaseCluster } from "../cluster";
-import type { DatabaseEngine } from "../engine";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../daemon.ts";
+import type { DatabaseCluster } from "../cluster.ts";
+import type { DatabaseEngine } from "../engine.ts";
 
 const UNIT_NAME = "ha-cluster-reserve.service";
 const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;

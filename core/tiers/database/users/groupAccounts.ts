@@ -1,5 +1,5 @@
-import type { DatabaseCluster } from "../cluster";
-import { APP_DATABASE_NAME, type DatabaseAccess } from "./users";
+import type { DatabaseCluster } from "../cluster.ts";
+import { APP_DATABASE_NAME, type DatabaseAccess } from "./users.ts";
 
 /** The value of a group's `database` that gives it no account. */
 export const NO_DATABASE = "none";

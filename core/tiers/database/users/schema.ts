@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { StackKeyEffect } from "../../../base/effect";
-import { docs, fieldDescriptions, secret, text } from "../../../base/fields";
+import type { StackKeyEffect } from "../../../base/effect.ts";
+import { docs, fieldDescriptions, secret, text } from "../../../base/fields.ts";
 
 const databaseListSchema = () =>
   z

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { type ConfigFile, file, secretFile } from "../../../base/file";
+import { type ConfigFile, file, secretFile } from "../../../base/file.ts";
 
 /** The name of the database that every cluster has, and of the account that applications use. */
 export const APP_DATABASE_NAME = "app";

@@ -1,6 +1,6 @@
 #!/bin/sh
 # The storage test writes of `ha-cluster drill`, for an application server. Prepended to
-# operations/drill/probes/writes.sh. The writes have no time limit: like an application, they wait for the failover.
+# commands/drill/probes/writes.sh. The writes have no time limit: like an application, they wait for the failover.
 
 # Fails if the group's export is not mounted, so that the drill never measures the local disk.
 create_drill_table() {

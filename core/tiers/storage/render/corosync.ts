@@ -1,6 +1,6 @@
-import { type ConfigFile, file } from "../../../base/file";
-import type { StoragePlan } from "../../../plan/servers";
-import { STORAGE_PORTS, STORAGE_TIMERS } from "../storage";
+import { type ConfigFile, file } from "../../../base/file.ts";
+import type { StoragePlan } from "../../../plan/servers.ts";
+import { STORAGE_PORTS, STORAGE_TIMERS } from "../storage.ts";
 
 export function renderCorosyncConfig({ servers }: StoragePlan): string {
   const nodes = servers.map(

@@ -1,5 +1,5 @@
-import type { StoragePlan } from "../../../plan/servers";
-import { DRBD_RESOURCE, STORAGE_PORTS } from "../storage";
+import type { StoragePlan } from "../../../plan/servers.ts";
+import { DRBD_RESOURCE, STORAGE_PORTS } from "../storage.ts";
 
 /** Renders drbd.conf for DRBD 8.4, the version in Debian's kernel. DRBD 9 has different fence handlers. */
 export function renderDrbdConfig({ servers }: StoragePlan): string {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file";
-import type { StoragePlan } from "../../../plan/servers";
-import { STORAGE_EXPORT_ROOT, STORAGE_MOUNT_POINT, STORAGE_TIMERS } from "../storage";
+import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import type { StoragePlan } from "../../../plan/servers.ts";
+import { STORAGE_EXPORT_ROOT, STORAGE_MOUNT_POINT, STORAGE_TIMERS } from "../storage.ts";
 
 /** Every NFS client acts as www-data, whose user and group IDs are 33 on all Debian systems. */
 const EXPORT_OPTIONS = `rw,sync,no_subtree_check,all_squash,anonuid=33,anongid=33,mountpoint=${STORAGE_MOUNT_POINT}`;

@@ -1,5 +1,5 @@
-import type { StoragePlan } from "../../../plan/servers";
-import { DRBD_RESOURCE, STORAGE_MOUNT_POINT, STORAGE_TIMERS } from "../storage";
+import type { StoragePlan } from "../../../plan/servers.ts";
+import { DRBD_RESOURCE, STORAGE_MOUNT_POINT, STORAGE_TIMERS } from "../storage.ts";
 
 /**
  * Renders Pacemaker's configuration (CIB). A push merges it into the live CIB by element ID, which keeps the

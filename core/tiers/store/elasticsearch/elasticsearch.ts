@@ -1,9 +1,9 @@
-import { docs, wholeNumber } from "../../../base/fields";
-import { SERVER_SCRIPTS_DIR, file } from "../../../base/file";
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
-import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor";
-import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup";
+import { docs, wholeNumber } from "../../../base/fields.ts";
+import { SERVER_SCRIPTS_DIR, file } from "../../../base/file.ts";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store.ts";
+import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor.ts";
+import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
 
 const PORT = 9200;
 const TRANSPORT_PORT = 9300;

@@ -1,9 +1,9 @@
-import { docs, wholeNumber } from "../../../base/fields";
-import { file } from "../../../base/file";
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type Store } from "../store";
-import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor";
-import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup";
+import { docs, wholeNumber } from "../../../base/fields.ts";
+import { file } from "../../../base/file.ts";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type Store } from "../store.ts";
+import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor.ts";
+import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
 
 const PORT = 27017;
 const CONFIG_DIRECTORY = "/etc/mongodb-ha-cluster";

@@ -1,5 +1,5 @@
-import { file } from "../../../base/file";
-import type { StoreLoginFilter } from "../store";
+import { file } from "../../../base/file.ts";
+import type { StoreLoginFilter } from "../store.ts";
 
 /**
  * Redis cannot restrict a user to source addresses, and a client can log in at any point of a connection. HAProxy

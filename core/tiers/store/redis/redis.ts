@@ -1,9 +1,9 @@
-import { docs, wholeNumber, booleanSchema } from "../../../base/fields";
-import { SERVER_SCRIPTS_DIR, file } from "../../../base/file";
-import { renderSystemdSandbox } from "../../../base/confinement";
-import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
-import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup";
-import { REDIS_LOGIN_FILTER } from "./loginFilter";
+import { docs, wholeNumber, booleanSchema } from "../../../base/fields.ts";
+import { SERVER_SCRIPTS_DIR, file } from "../../../base/file.ts";
+import { renderSystemdSandbox } from "../../../base/confinement.ts";
+import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store.ts";
+import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
+import { REDIS_LOGIN_FILTER } from "./loginFilter.ts";
 
 const PORT = 6379;
 const SENTINEL_PORT = 26379;

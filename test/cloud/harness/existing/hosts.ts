@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../../clients/vipHolders";
-import { until } from "../../../../clients/poll";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../../clients/vipHolders.ts";
+import { until } from "../../../../clients/poll.ts";
 import {
   hostSnapshotScript,
   type HandwrittenSettings,
   renderHandwrittenHaproxy,
   renderHandwrittenKeepalived,
-} from "../../../support/handwrittenConfigs";
-import { MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../../support/vipMoves";
-import { CERTIFICATE, PRIVATE_KEY } from "../../../unit/core/config/fixtures/pem";
-import { INTERNAL_VIP, lab, VIPS } from "../support";
+} from "../../../support/handwrittenConfigs.ts";
+import { MASTER_TRANSITIONS_COMMAND, parseVipMoveTimes } from "../../../support/vipMoves.ts";
+import { CERTIFICATE, PRIVATE_KEY } from "../../../unit/core/config/fixtures/pem.ts";
+import { INTERNAL_VIP, lab, VIPS } from "../support.ts";
 
 /** A load balancer that a customer created with the openstack client, without ha-cluster. */
 export interface Host {

@@ -2,13 +2,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths";
-import { StackFile } from "../../../../harness/stackFile";
-import { exec, type ExecResult } from "../../../../clients/exec";
-import { Stack } from "../../../../clients/pulumi/stack";
-import { STATS_PASSWORD } from "../../../support/handwrittenConfigs";
-import { INTERNAL_VIP, lab } from "../support";
-import { CERTIFICATE, JUMP_ONLY_HOST, HOSTS, PRIVATE_KEY, USER, VIP, VRRP_PASSWORD, APP_HOST } from "./hosts";
+import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths.ts";
+import { StackFile } from "../../../../dev/harness/stackFile.ts";
+import { exec, type ExecResult } from "../../../../clients/exec.ts";
+import { Stack } from "../../../../clients/pulumi/stack.ts";
+import { STATS_PASSWORD } from "../../../support/handwrittenConfigs.ts";
+import { INTERNAL_VIP, lab } from "../support.ts";
+import { CERTIFICATE, JUMP_ONLY_HOST, HOSTS, PRIVATE_KEY, USER, VIP, VRRP_PASSWORD, APP_HOST } from "./hosts.ts";
 
 export const NAME = "existing";
 
@@ -117,7 +117,7 @@ export function runCli(
   ...args: string[]
 ): Promise<ExecResult> {
   const stack = ["--stack", NAME, "--config-file", options.configFile!];
-  return exec(process.execPath, ["cli/bin.js", command, ...stack, ...args], {
+  return exec(process.execPath, ["commands/bin.js", command, ...stack, ...args], {
     cwd: ROOT,
     env: {
       ...process.env,

@@ -1,15 +1,15 @@
-import { bundleFiles } from "../../../../core/render/bundle";
-import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { renderAppSecrets, renderAppServerFiles } from "../../../../core/tiers/app/render/server";
-import { renderDatabaseTlsFiles } from "../../../../core/tiers/database/render/tls";
-import type { RawStack } from "../../../support/specs";
-import { allowSampleApp, bootApp } from "../../harness/apps";
-import { assertDone } from "../../harness/databases";
-import type { Machine } from "../../harness/machine";
-import { PostgresCluster } from "../../harness/postgresql";
-import { TestDatabaseCluster } from "../../harness/rendered-databases";
-import { Site } from "../../harness/site";
-import { writeFiles } from "./servingCluster";
+import { bundleFiles } from "../../../../core/push/render/bundle.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
+import { renderAppSecrets, renderAppServerFiles } from "../../../../core/tiers/app/render/server.ts";
+import { renderDatabaseTlsFiles } from "../../../../core/tiers/database/render/tls.ts";
+import type { RawStack } from "../../../support/specs.ts";
+import { allowSampleApp, bootApp } from "../../harness/apps.ts";
+import { assertDone } from "../../harness/databases.ts";
+import type { Machine } from "../../harness/machine.ts";
+import { PostgresCluster } from "../../harness/postgresql.ts";
+import { TestDatabaseCluster } from "../../harness/rendered-databases.ts";
+import { Site } from "../../harness/site.ts";
+import { writeFiles } from "./servingCluster.ts";
 
 /** PHP servers with a database cluster. Requests come from the load balancer's machine, and go to a chosen server. */
 export class PhpSessionSite {

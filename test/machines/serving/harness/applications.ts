@@ -1,4 +1,4 @@
-import type { RawStack } from "../../../support/specs";
+import type { RawStack } from "../../../support/specs.ts";
 
 /** While this file exists, the applications answer /healthz with 500. */
 export const UNHEALTHY_FILE = "/srv/unhealthy";

@@ -1,4 +1,4 @@
-import type { RawStack } from "../../../support/specs";
+import type { RawStack } from "../../../support/specs.ts";
 
 /** The body of the file that only X-Sendfile or X-Accel-Redirect can reach. */
 export const PRIVATE_FILE = { "private/report.txt": "report" };

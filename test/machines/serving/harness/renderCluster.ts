@@ -1,12 +1,12 @@
-import { ENCRYPTED_PLACEHOLDER, EncryptedSecret } from "../../../../core/base/encrypted";
-import { validate } from "../../../../core/config/validate";
-import { createPlan, type Plan } from "../../../../core/plan/plan";
-import { renderSharedFolderFiles } from "../../../../core/tiers/app/render/sharedFolders";
-import { bundleFiles } from "../../../../core/render/bundle";
-import { renderServerFiles } from "../../../../core/render/files";
-import { renderHaproxy } from "../../../../core/render/haproxy";
-import { type Scripts, selectScriptsForRole } from "../../../../core/render/scripts";
-import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
+import { ENCRYPTED_PLACEHOLDER, EncryptedSecret } from "../../../../core/base/encrypted.ts";
+import { validate } from "../../../../core/config/validate.ts";
+import { createPlan, type Plan } from "../../../../core/plan/plan.ts";
+import { renderSharedFolderFiles } from "../../../../core/tiers/app/render/sharedFolders.ts";
+import { bundleFiles } from "../../../../core/push/render/bundle.ts";
+import { renderServerFiles } from "../../../../core/push/render/serverFiles.ts";
+import { renderHaproxy } from "../../../../core/tiers/balancer/render/haproxy.ts";
+import { type Scripts, selectScriptsForRole } from "../../../../core/push/render/scripts.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 
 // renderWithRelease.ts also runs this file in an earlier version, so it imports only from core/.
 

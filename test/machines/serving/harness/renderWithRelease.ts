@@ -1,9 +1,9 @@
 import { cpSync, symlinkSync } from "node:fs";
 import { join, relative } from "node:path";
-import { execOrThrow } from "../../../../clients/exec";
-import { ROOT } from "../../../../clients/lab/paths";
-import { temporaryFolder } from "../../../support/folder";
-import type { ClusterSettings, RenderedCluster } from "./renderCluster";
+import { execOrThrow } from "../../../../clients/exec.ts";
+import { ROOT } from "../../../../clients/lab/paths.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
+import type { ClusterSettings, RenderedCluster } from "./renderCluster.ts";
 
 /** The last release whose load balancers limited the connections to each application server. */
 export const RELEASE_WITHOUT_PROXY = "65dddb98";
@@ -15,7 +15,7 @@ export async function renderWithRelease(commit: string, settings: ClusterSetting
     await execOrThrow("sh", ["-c", 'git archive "$0" core | tar -x -C "$1"', commit, folder.path], { cwd: ROOT });
     symlinkSync(join(ROOT, "node_modules"), join(folder.path, "node_modules"));
     symlinkSync("../../render/app", join(folder.path, "core/tiers/app/render")); // where those files used to be
-    const module = join(relative(ROOT, __dirname), "renderCluster.ts");
+    const module = join(relative(ROOT, import.meta.dirname), "renderCluster.ts");
     cpSync(join(ROOT, module), join(folder.path, module));
     const script = `JSON.stringify(require("./${module}").renderCluster(${JSON.stringify(settings)}))`;
     const output = await execOrThrow(process.execPath, ["--require", "tsx/cjs", "-p", script], { cwd: folder.path });

@@ -1,18 +1,18 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { until } from "../../../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project";
-import type { PlannedAppServer } from "../../../../core/plan/plan";
-import { dualStack, type RawStack } from "../../../support/specs";
-import { allowSampleApp, bootApp, pushApp } from "../../harness/apps";
-import { assertDone, balancerSecretsBundle, ExternalClient, generateCertificate } from "../../harness/load-balancers";
-import type { Machine } from "../../harness/machine";
-import { IPV4_ONLY, RENDERED_VIPS } from "../../harness/rendered";
-import { Site } from "../../harness/site";
-import { APPLICATIONS } from "./applications";
-import type { ClientPlan } from "./clients";
-import type { RenderedCluster } from "./renderCluster";
+import { until } from "../../../../clients/poll.ts";
+import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
+import type { PlannedAppServer } from "../../../../core/plan/plan.ts";
+import { dualStack, type RawStack } from "../../../support/specs.ts";
+import { allowSampleApp, bootApp, pushApp } from "../../harness/apps.ts";
+import { assertDone, balancerSecretsBundle, ExternalClient, generateCertificate } from "../../harness/load-balancers.ts";
+import type { Machine } from "../../harness/machine.ts";
+import { IPV4_ONLY, RENDERED_VIPS } from "../../harness/rendered.ts";
+import { Site } from "../../harness/site.ts";
+import { APPLICATIONS } from "./applications.ts";
+import type { ClientPlan } from "./clients.ts";
+import type { RenderedCluster } from "./renderCluster.ts";
 
 export const SITE_URL = `http://${RENDERED_VIPS[0]!}`;
 
@@ -134,7 +134,7 @@ export class ServingCluster {
 
   /** Runs `action` once all clients have started. Returns how often each outcome occurred; see clients.ts. */
   async withClients(plan: ClientPlan, action: () => Promise<unknown>): Promise<Record<string, number>> {
-    const program = ["--require", TYPESCRIPT_LOADER, join(__dirname, "clients.ts"), JSON.stringify(plan)];
+    const program = ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "clients.ts"), JSON.stringify(plan)];
     const child = spawn(...this.client.wrapCommand(process.execPath, ...program), {
       stdio: ["pipe", "pipe", "inherit"],
     });

@@ -5,8 +5,8 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { createSync } from "tar";
-import { readImageArchive } from "../../../../clients/images/readImageArchive";
-import { temporaryFolder } from "../../../support/folder";
+import { readImageArchive } from "../../../../clients/images/readImageArchive.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 const folder = temporaryFolder();
 after(() => folder.remove());

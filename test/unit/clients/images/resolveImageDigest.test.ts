@@ -6,9 +6,9 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exec } from "../../../../clients/exec";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project";
-import { temporaryFolder } from "../../../support/folder";
+import { exec } from "../../../../clients/exec.ts";
+import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 const DIGEST = `sha256:${"a".repeat(64)}`;
 
@@ -39,7 +39,7 @@ test("a tag is resolved with a token, as at Docker Hub and GitHub", async (t) =>
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
 
   // Node.js reads its CA certificates only when it starts.
-  const script = `const { resolveImageDigest } = require(${JSON.stringify(join(__dirname, "../../../../clients/images/resolveImageDigest.ts"))});
+  const script = `const { resolveImageDigest } = require(${JSON.stringify(join(import.meta.dirname, "../../../../clients/images/resolveImageDigest.ts"))});
     const resolve = (tag, password) => resolveImageDigest({ host: "${host}", repository: "acme/shop", tag }, password && { user: "ann", password }).catch((error) => error.message);
     Promise.all([resolve("1.2", "right"), resolve("9", "right"), resolve("1.2", "wrong"), resolve("1.2")]).then((all) => console.log(all.join("\\n")));`;
   const { stdout, stderr } = await exec(process.execPath, ["--require", TYPESCRIPT_LOADER, "-e", script], {

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { buildTokenRequest } from "../../../../clients/openstack/buildTokenRequest";
-import { resolveCloudAccess } from "../../../../clients/openstack/cloudAccess";
-import { temporaryFolder } from "../../../support/folder";
+import { buildTokenRequest } from "../../../../clients/openstack/buildTokenRequest.ts";
+import { resolveCloudAccess } from "../../../../clients/openstack/cloudAccess.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 const folder = temporaryFolder();
 after(folder.remove);

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { createServer, type RequestListener } from "node:http";
 import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
-import { selectProxy } from "../../../../clients/openstack/selectProxy";
-import { CloudSession, resolveCloudAccess } from "../../../../clients/openstack/session";
-import { temporaryFolder } from "../../../support/folder";
-import { listenOnLoopback, startTlsProxy } from "../../../support/tlsProxy";
+import { selectProxy } from "../../../../clients/openstack/selectProxy.ts";
+import { CloudSession, resolveCloudAccess } from "../../../../clients/openstack/session.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
+import { listenOnLoopback, startTlsProxy } from "../../../support/tlsProxy.ts";
 
 const logIn = (env: NodeJS.ProcessEnv) => CloudSession.open(resolveCloudAccess({}, env));
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
-import { CloudSession } from "../../../../clients/openstack/session";
-import { Neutron } from "../../../../clients/openstack/neutron";
-import { Nova } from "../../../../clients/openstack/nova";
+import { CloudSession } from "../../../../clients/openstack/session.ts";
+import { Neutron } from "../../../../clients/openstack/neutron.ts";
+import { Nova } from "../../../../clients/openstack/nova.ts";
 
 describe("the OpenStack client", () => {
   const asked: string[] = [];

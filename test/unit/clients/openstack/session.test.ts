@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { CloudSession, httpStatusOf, resolveCloudAccess } from "../../../../clients/openstack/session";
+import { CloudSession, httpStatusOf, resolveCloudAccess } from "../../../../clients/openstack/session.ts";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryFolder } from "../../../support/folder";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 test("an expired token is renewed once, and other HTTP errors are reported unchanged", async (t) => {
   let [issued, good, refusal] = [0, 1, 401];

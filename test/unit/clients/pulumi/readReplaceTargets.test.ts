@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../../../clients/lab/paths";
+import { ROOT } from "../../../../clients/lab/paths.ts";
 
 test("the targets come from the Pulumi process above the language host", () => {
-  const program = `console.log(JSON.stringify(require("./clients/pulumi/readReplaceTargets").readReplaceTargets()))`;
+  const program = `console.log(JSON.stringify(require("./clients/pulumi/readReplaceTargets.ts").readReplaceTargets()))`;
   // The trailing commands keep each shell alive as a parent.
   const languageHost = `sh -c '"$NODE" --require ./program/startup/typescript.js -e "$PROGRAM"; true'; true`;
   const options = [

@@ -5,10 +5,10 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { type ParsedKey, Server, utils } from "ssh2";
-import { SshClient, FIRST_COMMAND } from "../../../../clients/ssh/sshClient";
-import type { SshAccess } from "../../../../clients/pulumi/sshAccess";
-import { temporaryFolder } from "../../../support/folder";
-import { withSshAgent } from "../../../../clients/ssh/withSshAgent";
+import { SshClient, FIRST_COMMAND } from "../../../../clients/ssh/sshClient.ts";
+import type { SshAccess } from "../../../../clients/pulumi/sshAccess.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
+import { withSshAgent } from "../../../../clients/ssh/withSshAgent.ts";
 
 // OpenSSH's client and agent against one SSH server on loopback, which is both the jump host and the target.
 const newKey = () => utils.generateKeyPairSync("ecdsa", { bits: 256 });

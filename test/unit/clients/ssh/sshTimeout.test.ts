@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { test } from "node:test";
-import { probeUrl } from "../../../../operations/verify/gather/endpoints";
-import { bootTimeoutSeconds } from "../../../../components/machines/replaceFirstHostKey";
-import { readSshTimeout } from "../../../../clients/ssh/sshTimeout";
-import { withSshAgent } from "../../../../clients/ssh/withSshAgent";
+import { probeUrl } from "../../../../commands/verify/gather/endpoints.ts";
+import { bootTimeoutSeconds } from "../../../../components/machines/replaceFirstHostKey.ts";
+import { readSshTimeout } from "../../../../clients/ssh/sshTimeout.ts";
+import { withSshAgent } from "../../../../clients/ssh/withSshAgent.ts";
 import { utils } from "ssh2";
-import { execOrThrow } from "../../../../clients/exec";
-import { execInApp } from "../../../../operations/app/execInApp";
-import { printAppLogs } from "../../../../operations/app/printAppLogs";
-import { printAccessLogs } from "../../../../operations/logs/printAccessLogs";
+import { execOrThrow } from "../../../../clients/exec.ts";
+import { execInApp } from "../../../../commands/exec/execInApp.ts";
+import { printAppLogs } from "../../../../commands/logs/printAppLogs.ts";
+import { printAccessLogs } from "../../../../commands/logs/printAccessLogs.ts";
 
 test("HA_CLUSTER_SSH_TIMEOUT defaults to 5 s and accepts only whole seconds", () => {
   const read = (text: string): number => {

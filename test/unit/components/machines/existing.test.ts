@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../../core/diff/change";
-import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../../core/plan/plan";
-import { ALL_SECRETS } from "../../../support/changes";
-import { stackOnExistingHosts, specOf } from "../../../support/specs";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { ALL_SECRETS } from "../../../support/changes.ts";
+import { stackOnExistingHosts, specOf } from "../../../support/specs.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 interface RegisteredResource {
   type: string;
@@ -25,7 +25,7 @@ describe("resource graph of load balancers on existing hosts", () => {
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
     });
-    const { Cluster } = await import("../../../../components/cluster");
+    const { Cluster } = await import("../../../../components/cluster.ts");
     await pulumi.runtime.runInPulumiStack(() => {
       const planned = createPlan(specOf(stackOnExistingHosts()));
       new Cluster("cluster", {

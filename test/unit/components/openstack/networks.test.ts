@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange } from "../../../../core/diff/change";
-import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, specOf } from "../../../support/specs";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 interface Resource {
   type: string;
@@ -26,7 +26,7 @@ describe("an internal network that was enlarged from its upper half", () => {
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token, mtu: 1500 }),
     });
-    const { Cluster } = await import("../../../../components/cluster");
+    const { Cluster } = await import("../../../../components/cluster.ts");
     await pulumi.runtime.runInPulumiStack(() => {
       const internal = { cidr: "198.51.100.0/24", builtAs: "198.51.100.128/25", vip: "198.51.100.129" };
       const planned = createPlan(specOf(dualStack({ internal, appServers: { app: {}, more: { slots: [5] } } })));

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, computeClusterChange } from "../../../../core/diff/change";
-import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import type { StateResource } from "../../../../core/state/resources";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { type Change, computeClusterChange } from "../../../../core/diff/change.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 /*
  * Tests the resource options that determine when Pulumi recreates or resizes a server. Nova must never rebuild a server
@@ -70,7 +70,7 @@ async function build(finished: boolean, { adopted = false } = {}): Promise<void>
     },
     call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
   });
-  const { Cluster } = await import("../../../../components/cluster");
+  const { Cluster } = await import("../../../../components/cluster.ts");
   await pulumi.runtime.runInPulumiStack(() => {
     // Pulumi's mocks do not receive resource options, so record them here.
     pulumi.runtime.registerStackTransformation(({ type, name, opts }) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseCronSchedule } from "../../../../core/base/cron";
+import { parseCronSchedule } from "../../../../core/base/cron.ts";
 
 for (const [schedule, ...calendars] of [
   ["* * * * *", "*-*-* *:*:00 UTC"],

@@ -4,11 +4,11 @@ import { writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { parseNewSnapshotId } from "../../../../operations/backup/pointInTime";
-import { restoreFromBackup } from "../../../../operations/backup/restore";
-import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { exec, type ExecResult } from "../../../../clients/exec";
-import { temporaryFolder } from "../../../support/folder";
+import { parseNewSnapshotId } from "../../../../commands/backup/pointInTime.ts";
+import { restoreFromBackup } from "../../../../commands/restore/restore.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
+import { exec, type ExecResult } from "../../../../clients/exec.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 /* Each test feeds the output of one script to the code that acts on it. External commands are stubs. */
 

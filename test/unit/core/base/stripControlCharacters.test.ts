@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exec } from "../../../../clients/exec";
-import { ROOT } from "../../../../clients/lab/paths";
-import { formatAuthor } from "../../../../core/diff/author";
+import { exec } from "../../../../clients/exec.ts";
+import { ROOT } from "../../../../clients/lab/paths.ts";
+import { formatAuthor } from "../../../../core/diff/author.ts";
 
 const TEXT = "\x1b[31mAnn\x1b[0m\x1b]0;title\x07\x9b2J\r\b Müller";
 
 test("a command prints no control characters from the text that it quotes", async () => {
-  const { stderr } = await exec(process.execPath, [join(ROOT, "cli/bin.js"), "logs", "--target", TEXT]);
+  const { stderr } = await exec(process.execPath, [join(ROOT, "commands/bin.js"), "logs", "--target", TEXT]);
   assert.match(stderr, /^Cannot read the target file Ann Müller: /);
   assert.doesNotMatch(stderr, /(?!\n)\p{Cc}/u);
 });

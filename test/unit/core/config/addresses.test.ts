@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { readHostAddress, readNetwork, readNetworkOrAddress } from "../../../../core/config/addresses";
-import { formatIp, formatNetwork, type Ip, type Network } from "../../../../core/config/ip";
-import type { Problem } from "../../../../core/config/problems";
+import { readHostAddress, readNetwork, readNetworkOrAddress } from "../../../../core/config/addresses.ts";
+import { formatIp, formatNetwork, type Ip, type Network } from "../../../../core/config/ip.ts";
+import type { Problem } from "../../../../core/config/problems.ts";
 
 /** Runs a reader to completion, and returns its result and the problems that it yielded. */
 function runReader<T>(reader: Generator<Problem, T>): { value: T; problems: Problem[] } {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { validate } from "../../../../core/config/validate";
-import { badStacks, existingStack, goodStack } from "./fixtures/bad-stacks";
+import { validate } from "../../../../core/config/validate.ts";
+import { badStacks, existingStack, goodStack } from "./fixtures/bad-stacks.ts";
 
 test("the base stacks that the invalid ones modify are valid", () => {
   assert.deepEqual(validate(goodStack(), "dev").problems, []);

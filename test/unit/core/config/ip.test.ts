@@ -15,8 +15,8 @@ import {
   type IpFamily,
   type Ip,
   type Network,
-} from "../../../../core/config/ip";
-import { fc } from "../../../support/randomCases";
+} from "../../../../core/config/ip.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 const WIDTH: Record<IpFamily, number> = { ipv4: 32, ipv6: 128 };
 const family = fc.constantFrom<IpFamily>("ipv4", "ipv6");

@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile";
+import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile.ts";
 import {
   hasYamlExtension,
   readOtherStackFiles,
   checkAmbiguousValues,
   parseStackName,
-} from "../../../../core/config/stackFiles";
-import { STACK_FILE_LIMITS } from "../../../../core/config/limits";
-import { validate } from "../../../../core/config/validate";
-import { planTenants } from "../../../../core/plan/tenants";
-import { temporaryFolder } from "../../../support/folder";
-import { dualStack } from "../../../support/specs";
+} from "../../../../core/config/stackFiles.ts";
+import { STACK_FILE_LIMITS } from "../../../../core/config/limits.ts";
+import { validate } from "../../../../core/config/validate.ts";
+import { planTenants } from "../../../../core/plan/tenants.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
+import { dualStack } from "../../../support/specs.ts";
 
-const ROOT = join(__dirname, "..", "..", "..", "..");
+const ROOT = join(import.meta.dirname, "..", "..", "..", "..");
 const EXAMPLE = readFileSync(join(ROOT, "docs", "examples", "Pulumi.acme.yaml"), "utf8");
 
 const folder = temporaryFolder();

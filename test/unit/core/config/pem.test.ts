@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { EncryptedSecret } from "../../../../core/base/encrypted";
-import { splitPemBlocks, normalizePem } from "../../../../core/config/pem";
-import { validate } from "../../../../core/config/validate";
-import { goodStack } from "./fixtures/bad-stacks";
-import { CERTIFICATE, OTHER_CERTIFICATE, PRIVATE_KEY } from "./fixtures/pem";
-import { fc } from "../../../support/randomCases";
+import { EncryptedSecret } from "../../../../core/base/encrypted.ts";
+import { splitPemBlocks, normalizePem } from "../../../../core/config/pem.ts";
+import { validate } from "../../../../core/config/validate.ts";
+import { goodStack } from "./fixtures/bad-stacks.ts";
+import { CERTIFICATE, OTHER_CERTIFICATE, PRIVATE_KEY } from "./fixtures/pem.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 const CHAIN = CERTIFICATE + OTHER_CERTIFICATE;
 

@@ -3,11 +3,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { execOrThrow } from "../../../../clients/exec";
-import { PACKAGE_ROOT } from "../../../../clients/project";
-import { readStackFile } from "../../../../core/config/readStackFile";
-import { validate } from "../../../../core/config/validate";
-import { temporaryFolder } from "../../../support/folder";
+import { execOrThrow } from "../../../../clients/exec.ts";
+import { PACKAGE_ROOT } from "../../../../clients/project.ts";
+import { readStackFile } from "../../../../core/config/readStackFile.ts";
+import { validate } from "../../../../core/config/validate.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 describe("defaults in Pulumi.yaml", () => {
   const folder = temporaryFolder();

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { EncryptedSecret } from "../../../../core/base/encrypted";
-import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile";
-import { checkAmbiguousValues } from "../../../../core/config/stackFiles";
-import { formatProblems } from "../../../../core/config/problems";
-import { readPulumiConfig } from "../../../../program/readPulumiConfig";
+import { EncryptedSecret } from "../../../../core/base/encrypted.ts";
+import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile.ts";
+import { checkAmbiguousValues } from "../../../../core/config/stackFiles.ts";
+import { formatProblems } from "../../../../core/config/problems.ts";
+import { readPulumiConfig } from "../../../../program/readPulumiConfig.ts";
 
 describe("a stack file", () => {
   test("yields the ha-cluster keys, with placeholders for secrets at any depth", () => {
@@ -103,7 +103,7 @@ config:
   });
 
   test("that does not exist is a problem, not an exception", () => {
-    const { problems } = readStackFile(path.join(__dirname, "no-such-file.yaml"));
+    const { problems } = readStackFile(path.join(import.meta.dirname, "no-such-file.yaml"));
     assert.match(
       formatProblems(problems, "Pulumi.x.yaml"),
       /^Pulumi\.x\.yaml: 1 problem, nothing was changed\n {2}\(stack file\)\n {4}cannot be read: ENOENT\n/,

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
-import { managedServers } from "../../../../core/diff/change";
-import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { validate } from "../../../../core/config/validate";
-import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../core/config/slots";
-import { formatProblems } from "../../../../core/config/problems";
-import type { Spec } from "../../../../core/config/spec";
-import { createPlan, type Plan } from "../../../../core/plan/plan";
-import { pinSlots } from "../../../../core/diff/pinSlots";
-import { scaledRunCount, fc } from "../../../support/randomCases";
-import { dualStack, type RawStack } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { managedServers } from "../../../../core/diff/change.ts";
+import { deployedLayout } from "../../../../core/diff/deployedLayout.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { validate } from "../../../../core/config/validate.ts";
+import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../core/config/slots.ts";
+import { formatProblems } from "../../../../core/config/problems.ts";
+import type { Spec } from "../../../../core/config/spec.ts";
+import { createPlan, type Plan } from "../../../../core/plan/plan.ts";
+import { pinSlots } from "../../../../core/diff/pinSlots.ts";
+import { scaledRunCount, fc } from "../../../support/randomCases.ts";
+import { dualStack, type RawStack } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 /** The stack file sections that the random edits change. */
 interface StackSections {

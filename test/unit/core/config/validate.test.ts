@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { EncryptedSecret } from "../../../../core/base/encrypted";
-import { validate } from "../../../../core/config/validate";
-import { goodStack } from "./fixtures/bad-stacks";
-import { stackOnExistingHosts } from "../../../support/specs";
-import { problemPathsOf, minimalStack, specOf } from "./fixtures/stacks";
-import { formatProblems } from "../../../../core/config/problems";
-import { fc } from "../../../support/randomCases";
+import { EncryptedSecret } from "../../../../core/base/encrypted.ts";
+import { validate } from "../../../../core/config/validate.ts";
+import { goodStack } from "./fixtures/bad-stacks.ts";
+import { stackOnExistingHosts } from "../../../support/specs.ts";
+import { problemPathsOf, minimalStack, specOf } from "./fixtures/stacks.ts";
+import { formatProblems } from "../../../../core/config/problems.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 test("omitted optional keys get their defaults", () => {
   const small = { dc1: "m1.small", dc2: "m1.small", dc3: "m1.small" };

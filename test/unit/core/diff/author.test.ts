@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatRunNote, parseRunNote } from "../../../../core/diff/author";
-import { fc } from "../../../support/randomCases";
+import { formatRunNote, parseRunNote } from "../../../../core/diff/author.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 test("the number and the operator of a run are read back from its note", async () => {
   const authors = fc.record(

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type CloudFacts, NO_CLOUD_FACTS } from "../../../../core/diff/change";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { fc } from "../../../support/randomCases";
-import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements";
-import { dualStack, type RawStack } from "../../../support/specs";
-import { SAMPLES } from "../../../support/samples";
-import type { StateResource } from "../../../../core/state/resources";
+import { type CloudFacts, NO_CLOUD_FACTS } from "../../../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
+import { fc } from "../../../support/randomCases.ts";
+import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements.ts";
+import { dualStack, type RawStack } from "../../../support/specs.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 const NEWER_IMAGE = "debian-12-next";
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change";
-import { checkDiff } from "../../../../core/diff/checkDiff";
-import { createPlan } from "../../../../core/plan/plan";
-import { DerivedSecrets } from "../../../../core/secrets/derive";
-import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK, SECRETS } from "../../../support/changes";
-import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { checkDiff } from "../../../../core/diff/checkDiff.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { DerivedSecrets } from "../../../../core/secrets/derive.ts";
+import { findChangeProblems, testRefusedChange, ACCEPTED_QUORUM_RISK, SECRETS } from "../../../support/changes.ts";
+import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 /** A Nova scheduling error, as the OpenStack provider formats it. */
 const NOVA_SCHEDULING_ERROR = `creating urn:pulumi:dev::ha-cluster::x$Instance::app-dc2-1: 1 error occurred:

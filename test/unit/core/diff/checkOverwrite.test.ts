@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { formatRunNote, assignConfigAuthors } from "../../../../core/diff/author";
-import { checkDowngrade, checkOverwrite } from "../../../../core/diff/checkOverwrite";
-import type { RunAuthor } from "../../../../core/state/inventory";
-import { toConfigs } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { formatRunNote, assignConfigAuthors } from "../../../../core/diff/author.ts";
+import { checkDowngrade, checkOverwrite } from "../../../../core/diff/checkOverwrite.ts";
+import type { RunAuthor } from "../../../../core/state/inventory.ts";
+import { toConfigs } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 const ANN: RunAuthor = {
   who: "ann@admin1",

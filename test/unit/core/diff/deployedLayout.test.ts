@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { NOTHING_DEPLOYED } from "../../../../core/config/slots";
-import { type ChangeCase, findChangeProblems, ACCEPTED_QUORUM_RISK, withoutPort } from "../../../support/changes";
-import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
+import { deployedLayout } from "../../../../core/diff/deployedLayout.ts";
+import { NOTHING_DEPLOYED } from "../../../../core/config/slots.ts";
+import { type ChangeCase, findChangeProblems, ACCEPTED_QUORUM_RISK, withoutPort } from "../../../support/changes.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 function testAllowedChange(title: string, changed: ChangeCase): void {
   test(title, () => assert.deepEqual(findChangeProblems(changed), []));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { fc, sampleSlowCases, scaledRunCount } from "../../../support/randomCases";
-import { INITIAL_SETTINGS, planForSettings, type RolloutSettings } from "../../../support/rolloutSettings";
-import { type InterruptionTiming, SimulatedCluster } from "../../../support/rolloutSimulation";
+import { fc, sampleSlowCases, scaledRunCount } from "../../../support/randomCases.ts";
+import { INITIAL_SETTINGS, planForSettings, type RolloutSettings } from "../../../support/rolloutSettings.ts";
+import { type InterruptionTiming, SimulatedCluster } from "../../../support/rolloutSimulation.ts";
 
 const onPort = (port: number): RolloutSettings => ({ ...INITIAL_SETTINGS, port });
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { STACK_KEY_EFFECTS } from "../../../../core/diff/effects";
-import { listSchemaKeys } from "../../../../core/config/schema/introspect";
-import { stackFileSchema } from "../../../../core/config/schema/stackFile";
+import { STACK_KEY_EFFECTS } from "../../../../core/diff/effects.ts";
+import { listSchemaKeys } from "../../../../core/config/schema/introspect.ts";
+import { stackFileSchema } from "../../../../core/config/schema/stackFile.ts";
 
 test("EFFECTS has exactly one entry for each stack file key", () => {
   const keys = listSchemaKeys(stackFileSchema).map(({ key }) => key);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeUserChanges } from "../../../../core/diff/databaseUsers";
-import { describeDatabaseSwitches, planAccountLock } from "../../../../core/diff/groupDatabases";
-import { createPlan } from "../../../../core/plan/plan";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { findChangeProblems, testRefusedChange } from "../../../support/changes";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { summarizeChange } from "../../../support/summarizeChange";
+import { describeUserChanges } from "../../../../core/diff/databaseUsers.ts";
+import { describeDatabaseSwitches, planAccountLock } from "../../../../core/diff/groupDatabases.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { findChangeProblems, testRefusedChange } from "../../../support/changes.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { summarizeChange } from "../../../support/summarizeChange.ts";
 
 const stackWith = (database?: string, keys: RawStack = {}): RawStack =>
   dualStack({ appServers: { app: { database, ...keys } } });

@@ -6,13 +6,13 @@ import {
   NO_CLOUD_FACTS,
   NO_OPERATOR_OVERRIDES,
   type OperatorOverrides,
-} from "../../../../core/diff/change";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { createPlan } from "../../../../core/plan/plan";
-import { ADOPTED_METADATA_KEY } from "../../../../core/plan/serverMetadata";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import type { StateResource } from "../../../../core/state/resources";
+} from "../../../../core/diff/change.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { ADOPTED_METADATA_KEY } from "../../../../core/plan/serverMetadata.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 const STORAGE = { size: 10, volumeType: "ssd" };
 const planOf = (changes: RawStack = {}) => createPlan(specOf(dualStack({ storage: STORAGE, ...changes })));

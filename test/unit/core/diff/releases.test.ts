@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { assignDbMigrationServers, sortAppServersForRollout } from "../../../../core/diff/releases";
-import { createRolloutRecord } from "../../../../core/diff/rollout";
-import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
-import { type Plan, createPlan } from "../../../../core/plan/plan";
-import { addReleasePathsToPlan } from "../../../../core/tiers/app/release";
-import { scaledRunCount, fc } from "../../../support/randomCases";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { SAMPLES } from "../../../support/samples";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { assignDbMigrationServers, sortAppServersForRollout } from "../../../../core/diff/releases.ts";
+import { createRolloutRecord } from "../../../../core/diff/rollout.ts";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
+import { declareInRolloutOrder } from "../../../../components/rolloutOrder.ts";
+import { type Plan, createPlan } from "../../../../core/plan/plan.ts";
+import { addReleasePathsToPlan } from "../../../../core/tiers/app/release.ts";
+import { scaledRunCount, fc } from "../../../support/randomCases.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 const APPS = ["app-dc3-1", "app-dc2-1", "app-dc1-1"];
 

@@ -3,16 +3,16 @@ import { createDecipheriv, pbkdf2Sync, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { NO_OPERATOR_OVERRIDES, computeClusterChange } from "../../../../core/diff/change";
-import { checkDiff } from "../../../../core/diff/checkDiff";
-import { withSecretVersions, checkRootSecret } from "../../../../core/diff/rootSecret";
-import { DerivedSecrets } from "../../../../core/secrets/derive";
-import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths";
-import { createPlan } from "../../../../core/plan/plan";
-import { scaledRunCount, fc } from "../../../support/randomCases";
-import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { NO_OPERATOR_OVERRIDES, computeClusterChange } from "../../../../core/diff/change.ts";
+import { checkDiff } from "../../../../core/diff/checkDiff.ts";
+import { withSecretVersions, checkRootSecret } from "../../../../core/diff/rootSecret.ts";
+import { DerivedSecrets } from "../../../../core/secrets/derive.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { scaledRunCount, fc } from "../../../support/randomCases.ts";
+import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 /** Decrypts Pulumi's `v1:nonce:text` format: PBKDF2 and AES-256-GCM (sdk/go/common/resource/config/crypt.go). */
 function decryptDevRootSecret(): string {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeScriptUpgrade } from "../../../../core/diff/scriptVersions";
-import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { createPlan, listServers, serverSoftwareOf } from "../../../../core/plan/plan";
-import { selectScriptsForRole, computeScriptsVersion } from "../../../../core/render/scripts";
-import { dualStack, specOf } from "../../../support/specs";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
+import { describeScriptUpgrade } from "../../../../core/diff/scriptVersions.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
+import { createPlan, listServers, serverSoftwareOf } from "../../../../core/plan/plan.ts";
+import { selectScriptsForRole, computeScriptsVersion } from "../../../../core/push/render/scripts.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 const NODE_FILES = readNodeFiles();
 const PLAN = createPlan(specOf(dualStack()));

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change";
-import type { Deployed } from "../../../../core/state/deployed";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import type { Deployed } from "../../../../core/state/deployed.ts";
 import {
   fingerprintSecrets,
   describeCertificateChanges,
   describeSecretChanges,
-} from "../../../../core/diff/secretChanges";
-import { createRolloutRecord } from "../../../../core/diff/rollout";
-import { EncryptedSecret } from "../../../../core/base/encrypted";
-import type { Secrets } from "../../../../core/config/spec";
-import { createPlan } from "../../../../core/plan/plan";
-import { DerivedSecrets } from "../../../../core/secrets/derive";
-import { dualStack, specOf } from "../../../support/specs";
-import { SAMPLES } from "../../../support/samples";
-import { stateOf } from "../../../support/state";
-import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { RolloutRecord } from "../../../../core/state/rolloutRecord";
+} from "../../../../core/diff/secretChanges.ts";
+import { createRolloutRecord } from "../../../../core/diff/rollout.ts";
+import { EncryptedSecret } from "../../../../core/base/encrypted.ts";
+import type { Secrets } from "../../../../core/config/spec.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { DerivedSecrets } from "../../../../core/secrets/derive.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { stateOf } from "../../../support/state.ts";
+import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { RolloutRecord } from "../../../../core/state/rolloutRecord.ts";
 
 const ROOT = "a root secret of the tests, 32 long";
 const OTHER_ROOT = "another root secret of the tests, 32 long";

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeClusterChange, NO_OPERATOR_OVERRIDES, NO_CLOUD_FACTS } from "../../../../core/diff/change";
-import { checkPasswordRotation } from "../../../../core/diff/checks/secrets";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { checkDiff } from "../../../../core/diff/checkDiff";
-import { createRolloutRecord } from "../../../../core/diff/rollout";
-import { findPasswordRotationTarget } from "../../../../core/diff/sshRoutes";
-import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { createPlan } from "../../../../core/plan/plan";
-import type { SecretVersion } from "../../../../core/plan/versions";
-import { SECRETS } from "../../../support/changes";
-import { fc, scaledRunCount } from "../../../support/randomCases";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES, NO_CLOUD_FACTS } from "../../../../core/diff/change.ts";
+import { checkPasswordRotation } from "../../../../core/diff/checks/secrets.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { checkDiff } from "../../../../core/diff/checkDiff.ts";
+import { createRolloutRecord } from "../../../../core/diff/rollout.ts";
+import { findPasswordRotationTarget } from "../../../../core/diff/sshRoutes.ts";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import type { SecretVersion } from "../../../../core/plan/versions.ts";
+import { SECRETS } from "../../../support/changes.ts";
+import { fc, scaledRunCount } from "../../../support/randomCases.ts";
 import {
   dualStack,
   stackOnExistingHosts,
@@ -18,12 +18,12 @@ import {
   ipv4Only,
   type RawStack,
   specOf,
-} from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
-import type { RolloutRecord } from "../../../../core/state/rolloutRecord";
+} from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
+import type { RolloutRecord } from "../../../../core/state/rolloutRecord.ts";
 
 const DEPLOYED_PLAN = createPlan(specOf(dualStack()));
 const MACHINES = stateOf(DEPLOYED_PLAN);

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change";
-import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { validate } from "../../../../core/config/validate";
-import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
-import { changedFiles } from "../../../../core/render/bundle";
-import { mapValues } from "../../../../core/base/records";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { deployedLayout } from "../../../../core/diff/deployedLayout.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
+import { validate } from "../../../../core/config/validate.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
+import { changedFiles } from "../../../../core/push/render/bundle.ts";
+import { mapValues } from "../../../../core/base/records.ts";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 

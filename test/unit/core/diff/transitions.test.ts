@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { checkDiff } from "../../../../core/diff/checkDiff";
-import { EncryptedSecret } from "../../../../core/base/encrypted";
-import { createPlan, type Plan } from "../../../../core/plan/plan";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { checkDiff } from "../../../../core/diff/checkDiff.ts";
+import { EncryptedSecret } from "../../../../core/base/encrypted.ts";
+import { createPlan, type Plan } from "../../../../core/plan/plan.ts";
 import {
   testRefusedChange,
   SECRETS,
   findChangeProblems,
   ACCEPTED_QUORUM_RISK,
   withoutPort,
-} from "../../../support/changes";
-import { CERTIFICATE, dualStack, stackOnExistingHosts, ipv4Only, specOf, type RawStack } from "../../../support/specs";
-import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { findCompatibleVrrpSettings, getPlannedVrrpSettings } from "../../../../core/diff/adverts";
-import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { stateOf } from "../../../support/state";
-import type { StateResource } from "../../../../core/state/resources";
+} from "../../../support/changes.ts";
+import { CERTIFICATE, dualStack, stackOnExistingHosts, ipv4Only, specOf, type RawStack } from "../../../support/specs.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { findCompatibleVrrpSettings, getPlannedVrrpSettings } from "../../../../core/tiers/balancer/diff/adverts.ts";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
+import { stateOf } from "../../../support/state.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 const withSecondCertificate = {
   certificates: {

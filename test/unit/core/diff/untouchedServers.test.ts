@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change";
-import type { Deployed } from "../../../../core/state/deployed";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { createRolloutRecord } from "../../../../core/diff/rollout";
-import { listUntouchedServers } from "../../../../core/diff/untouchedServers";
-import { createPlan, listServers, type Plan } from "../../../../core/plan/plan";
-import { computeScriptsVersion } from "../../../../core/render/scripts";
-import { SAMPLES } from "../../../support/samples";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import type { RolloutRecord } from "../../../../core/state/rolloutRecord";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import type { Deployed } from "../../../../core/state/deployed.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { createRolloutRecord } from "../../../../core/diff/rollout.ts";
+import { listUntouchedServers } from "../../../../core/diff/untouchedServers.ts";
+import { createPlan, listServers, type Plan } from "../../../../core/plan/plan.ts";
+import { computeScriptsVersion } from "../../../../core/push/render/scripts.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import type { RolloutRecord } from "../../../../core/state/rolloutRecord.ts";
 
 const PLAN = createPlan(specOf(dualStack()));
 const ALL = listServers(PLAN).map(({ id }) => id);

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Change } from "../../../../core/diff/change";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import type { ZoneCapacity } from "../../../../core/diff/zoneMoves";
-import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { fc } from "../../../support/randomCases";
-import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements";
-import { SAMPLES } from "../../../support/samples";
+import type { Change } from "../../../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import type { ZoneCapacity } from "../../../../core/diff/zoneMoves.ts";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
+import { fc } from "../../../support/randomCases.ts";
+import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements.ts";
+import { SAMPLES } from "../../../support/samples.ts";
 
 /** Each server's zone according to the state, for use as Nova's response. */
 const zonesFromState = (change: Pick<Change, "kept">): Record<string, string> =>

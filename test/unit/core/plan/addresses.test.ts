@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { networkContainsIp, parseIp, parseNetwork } from "../../../../core/config/ip";
-import { checkPlan } from "../../../../core/plan/lint/check";
-import { type Plan, createPlan, listServers } from "../../../../core/plan/plan";
-import { fc } from "../../../support/randomCases";
-import { dualStack, specOf } from "../../../support/specs";
-import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { listReservedVips } from "../../../../core/plan/addressPairs";
-import { validateAndPlan } from "../../../../core/plan/load";
-import type { StateResource } from "../../../../core/state/resources";
+import { networkContainsIp, parseIp, parseNetwork } from "../../../../core/config/ip.ts";
+import { checkPlan } from "../../../../core/plan/lint/check.ts";
+import { type Plan, createPlan, listServers } from "../../../../core/plan/plan.ts";
+import { fc } from "../../../support/randomCases.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { deployedLayout } from "../../../../core/diff/deployedLayout.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { listReservedVips } from "../../../../core/plan/addressPairs.ts";
+import { validateAndPlan } from "../../../../core/plan/load.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 describe("addresses assigned by the provider", () => {
   const given = (loadBalancers: string[], firstSubnet: string, changes = {}): Plan => {

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change";
-import type { Deployed } from "../../../../core/state/deployed";
-import { createRolloutRecord } from "../../../../core/diff/rollout";
-import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { EncryptedSecret } from "../../../../core/base/encrypted";
-import { createPlan } from "../../../../core/plan/plan";
-import { validateAndPlan } from "../../../../core/plan/load";
-import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
-import { stateOf, stateOfHosts } from "../../../support/state";
-import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
-import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import type { Deployed } from "../../../../core/state/deployed.ts";
+import { createRolloutRecord } from "../../../../core/diff/rollout.ts";
+import { deployedLayout } from "../../../../core/diff/deployedLayout.ts";
+import { EncryptedSecret } from "../../../../core/base/encrypted.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { validateAndPlan } from "../../../../core/plan/load.ts";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf, stateOfHosts } from "../../../support/state.ts";
+import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 /** A date by which all test certificates have expired. */
 const AFTER_EXPIRY = new Date("2200-01-01T00:00:00Z");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { checkPlan } from "../../../../core/plan/lint/check";
-import { describePlan } from "../../../../core/plan/describe";
-import { type Plan, createPlan } from "../../../../core/plan/plan";
+import { checkPlan } from "../../../../core/plan/lint/check.ts";
+import { describePlan } from "../../../../core/plan/describe.ts";
+import { type Plan, createPlan } from "../../../../core/plan/plan.ts";
 import {
   dualStack,
   fullFeaturedStack,
@@ -10,7 +10,7 @@ import {
   ipv4Only,
   type RawStack,
   specOf,
-} from "../../../support/specs";
+} from "../../../support/specs.ts";
 
 describe("plan", () => {
   test("the same spec gives the same plan, byte for byte, whatever the order of its keys", () => {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Problem } from "../../../../core/config/problems";
-import { checkDecisions } from "./expected/decisions";
-import type { Spec } from "../../../../core/config/spec";
-import { checkPlan } from "../../../../core/plan/lint/check";
-import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../core/plan/plan";
-import type { Backend, Frontend } from "../../../../core/plan/haproxy";
-import type { TrackFile, TrackScript, VrrpInstance } from "../../../../core/plan/vrrp";
-import { specOf, type RawStack } from "../../../support/specs";
+import type { Problem } from "../../../../core/config/problems.ts";
+import { checkDecisions } from "./expected/decisions.ts";
+import type { Spec } from "../../../../core/config/spec.ts";
+import { checkPlan } from "../../../../core/plan/lint/check.ts";
+import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../core/plan/plan.ts";
+import type { Backend, Frontend } from "../../../../core/tiers/balancer/plan/haproxy.ts";
+import type { TrackFile, TrackScript, VrrpInstance } from "../../../../core/tiers/balancer/plan/vrrp.ts";
+import { specOf, type RawStack } from "../../../support/specs.ts";
 
 /** A time at which all test certificates are valid. */
 export const NOW = new Date("2026-12-01T00:00:00Z");

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createPlan } from "../../../../core/plan/plan";
-import { planServerGroups } from "../../../../core/plan/serverGroups";
-import { dualStack, specOf } from "../../../support/specs";
-import { minimalStoreConfig } from "../../../support/vendors";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { planServerGroups } from "../../../../core/plan/serverGroups.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { minimalStoreConfig } from "../../../support/vendors.ts";
 
 function describeGroups(zone: { availabilityZone?: string }): string[] {
   const stack = dualStack({

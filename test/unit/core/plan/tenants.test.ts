@@ -2,21 +2,21 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { readOtherStackFiles } from "../../../../core/config/stackFiles";
-import { addressesInUse } from "../../../../core/diff/addressesInUse";
-import type { Problem } from "../../../../core/config/problems";
-import { createPlan } from "../../../../core/plan/plan";
+import { readOtherStackFiles } from "../../../../core/config/stackFiles.ts";
+import { addressesInUse } from "../../../../core/diff/addressesInUse.ts";
+import type { Problem } from "../../../../core/config/problems.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
 import {
   checkTenantConflicts,
   type DeployedAddressUsage,
   NO_DEPLOYED_ADDRESSES,
-} from "../../../../core/plan/lint/tenants";
-import { type Tenant, planTenants } from "../../../../core/plan/tenants";
-import { fc } from "../../../support/randomCases";
-import { temporaryFolder } from "../../../support/folder";
-import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
+} from "../../../../core/plan/lint/tenants.ts";
+import { type Tenant, planTenants } from "../../../../core/plan/tenants.ts";
+import { fc } from "../../../support/randomCases.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
+import { dualStack, stackOnExistingHosts, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 /** The addresses that the provider has allocated to one customer. */
 interface Allocation {

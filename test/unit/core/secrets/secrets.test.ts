@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
-import { toOpenSshPrivateKey } from "../../../../core/secrets/openssh";
-import { DerivedSecrets } from "../../../../core/secrets/derive";
-import { fc } from "../../../support/randomCases";
+import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec.ts";
+import { toOpenSshPrivateKey } from "../../../../core/secrets/openssh.ts";
+import { DerivedSecrets } from "../../../../core/secrets/derive.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 const secrets = new DerivedSecrets("correct horse battery staple, thirty-two at least");
 

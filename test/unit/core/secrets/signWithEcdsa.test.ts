@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createECDH, createPrivateKey, type KeyObject, verify } from "node:crypto";
 import { test } from "node:test";
-import { signWithEcdsa } from "../../../../core/secrets/signWithEcdsa";
+import { signWithEcdsa } from "../../../../core/secrets/signWithEcdsa.ts";
 
 function importKey(hex: string): KeyObject {
   const curve = createECDH("prime256v1");

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatEndpoint } from "../../../../core/config/ip";
-import { getDeployedVrrpSettings, getPlannedVrrpSettings } from "../../../../core/diff/adverts";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { createPlan } from "../../../../core/plan/plan";
-import { listVips, loadBalancerInterfaceStanzas } from "../../../../core/render/network";
-import { ServerFiles } from "../../../../core/state/ServerFiles";
-import { fc, scaledRunCount } from "../../../support/randomCases";
-import { SAMPLES } from "../../../support/samples";
-import { dualStack, ipv4Only, specOf } from "../../../support/specs";
-import { toConfigs } from "../../../support/state";
+import { formatEndpoint } from "../../../../core/config/ip.ts";
+import { getDeployedVrrpSettings, getPlannedVrrpSettings } from "../../../../core/tiers/balancer/diff/adverts.ts";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { listVips, loadBalancerInterfaceStanzas } from "../../../../core/push/render/network.ts";
+import { ServerFiles } from "../../../../core/state/ServerFiles.ts";
+import { fc, scaledRunCount } from "../../../support/randomCases.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { dualStack, ipv4Only, specOf } from "../../../support/specs.ts";
+import { toConfigs } from "../../../support/state.ts";
 
 const PLANS = fc
   .record({

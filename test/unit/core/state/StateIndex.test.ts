@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CLUSTER_TYPE, HA_CLUSTER_TYPE, PORT_TYPE, type StateResource } from "../../../../core/state/resources";
-import { StateIndex } from "../../../../core/state/StateIndex";
+import { CLUSTER_TYPE, HA_CLUSTER_TYPE, PORT_TYPE, type StateResource } from "../../../../core/state/resources.ts";
+import { StateIndex } from "../../../../core/state/StateIndex.ts";
 
 function resource(types: string[], name: string, fields: Partial<StateResource> = {}): StateResource {
   return { urn: `urn:pulumi:dev::shop::${types.join("$")}::${name}`, type: types.at(-1)!, parent: "a URN", ...fields };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toShellWord } from "../../../../core/diff/author";
-import type { Role } from "../../../../core/plan/servers";
+import { toShellWord } from "../../../../core/diff/author.ts";
+import type { Role } from "../../../../core/plan/servers.ts";
 import {
   formatInstallCommand,
   formatPushCommand,
@@ -10,8 +10,8 @@ import {
   withLabel,
   withLogin,
   withTrigger,
-} from "../../../../core/state/commandText";
-import { fc } from "../../../support/randomCases";
+} from "../../../../core/state/commandText.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 const ROLES = fc.constantFrom<Role>("load-balancer", "database", "witness", "store", "storage", "app-server");
 const REASONS = fc.stringMatching(/^[\w(][\w ,;:.()$&/-]{0,30}$/);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { INITIAL_SECRET_VERSIONS } from "../../../../core/config/spec";
-import { formatSecretVersion } from "../../../../core/plan/versions";
-import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../../../core/state/login";
-import { fc } from "../../../support/randomCases";
+import { INITIAL_SECRET_VERSIONS } from "../../../../core/config/spec.ts";
+import { formatSecretVersion } from "../../../../core/plan/versions.ts";
+import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../../../core/state/login.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 const VERSIONS = fc
   .tuple(fc.constantFrom(1, 2, 11), fc.option(fc.stringMatching(/^[0-9a-f]{8}$/), { nil: undefined, freq: 2 }))

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 const GROUP = { perDatacenter: 1 };
 const stackWithHyphenatedDatacenter = dualStack({

@@ -4,8 +4,8 @@ import {
   computePushTrigger,
   includesPushEvent,
   rerunReasonAfterInterruption,
-} from "../../../../core/state/pushTriggers";
-import { fc } from "../../../support/randomCases";
+} from "../../../../core/state/pushTriggers.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 const EVENTS = ["leaves", "leaves, again", "port 8080 to 9090", "port 8080 to 909", "m1.small to m1.large"];
 

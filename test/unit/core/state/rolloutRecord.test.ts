@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bundleFiles, compactBundle } from "../../../../core/render/bundle";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { CLUSTER_TYPE, REMOTE_COMMAND_TYPE } from "../../../../core/state/resources";
+import { bundleFiles, compactBundle } from "../../../../core/push/render/bundle.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { CLUSTER_TYPE, REMOTE_COMMAND_TYPE } from "../../../../core/state/resources.ts";
 import {
   compactRolloutRecord,
   mapConfigTextsInRolloutRecord,
   type RolloutRecord,
-} from "../../../../core/state/rolloutRecord";
-import { fc } from "../../../support/randomCases";
+} from "../../../../core/state/rolloutRecord.ts";
+import { fc } from "../../../support/randomCases.ts";
 
 const SHARED = { "shared.conf": "shared\n" };
 const BUNDLES = fc

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-const ROOT = join(__dirname, "../../../..");
+const ROOT = join(import.meta.dirname, "../../../..");
 const CALLERS = ["cli", "operations", "program", "components", "clients", "core/diff"];
 
 /** What only core/state/ may do, each with a line that does it. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
-import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines";
-import { STORES } from "../../../../core/tiers/store/stores";
+import { RUNTIMES } from "../../../../core/tiers/app/runtimes.ts";
+import { DATABASE_ENGINES } from "../../../../core/tiers/database/engines.ts";
+import { STORES } from "../../../../core/tiers/store/stores.ts";
 
 /** Paths that may name a specific runtime, engine or store: tests, docs, tooling and example stack files. */
 const EXEMPT_PATHS = [
@@ -14,13 +14,13 @@ const EXEMPT_PATHS = [
   "toolchain",
   "*.md",
   "Pulumi.*",
-  "cli/templates",
+  "commands/init/templates",
   "package-lock.json",
   // These describe software that ha-cluster need not manage: any backend's URLs, and an operator's own check scripts.
-  "core/render/pathAliases.ts",
-  "operations/adopt/extractSecrets.ts",
+  "core/tiers/balancer/render/pathAliases.ts",
+  "commands/init/adopt/extractSecrets.ts",
   // Looks for the data of software that somebody else installed.
-  "core/scripts/preflight/empty-host.sh",
+  "core/hosts/on-demand/empty-host.sh",
 ];
 
 test("no file outside core/tiers/ names a specific runtime, database engine or store", () => {
@@ -37,7 +37,7 @@ function grepTierNames(...elsewhere: string[]): string {
     "git",
     ["grep", "--untracked", "-inE", `\\b(${names})\\b`, "--", ...but],
     {
-      cwd: `${__dirname}/../../../..`,
+      cwd: `${import.meta.dirname}/../../../..`,
       encoding: "utf8",
     },
   );

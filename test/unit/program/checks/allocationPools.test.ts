@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { warnAllocationPoolOverlap } from "../../../../program/checks/allocationPools";
-import { createPlan } from "../../../../core/plan/plan";
-import { cloud, installCloudMocks, problemPaths } from "../../../support/mockCloud";
-import { fc } from "../../../support/randomCases";
-import { dualStack, specOf } from "../../../support/specs";
+import { warnAllocationPoolOverlap } from "../../../../program/checks/allocationPools.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { cloud, installCloudMocks, problemPaths } from "../../../support/mockCloud.ts";
+import { fc } from "../../../support/randomCases.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
 
 before(installCloudMocks);
 

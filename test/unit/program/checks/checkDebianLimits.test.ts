@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { detectDebianRelease } from "../../../../core/base/detectDebianRelease";
-import { createPlan } from "../../../../core/plan/plan";
+import { detectDebianRelease } from "../../../../core/base/detectDebianRelease.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
 import {
   BOOKWORM,
   findCloudProblems,
@@ -10,10 +10,10 @@ import {
   problemPaths,
   setMockImages,
   TRIXIE,
-} from "../../../support/mockCloud";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { minimalStoreConfig } from "../../../support/vendors";
+} from "../../../support/mockCloud.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { minimalStoreConfig } from "../../../support/vendors.ts";
 
 /** Ignores that the mock cloud has no Cinder. */
 async function check(stack: RawStack, deployed?: RawStack, toReplace: string[] = []) {

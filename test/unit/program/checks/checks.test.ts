@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, test } from "node:test";
-import type { CloudSession } from "../../../../clients/openstack/session";
-import { computeClusterChange } from "../../../../core/diff/change";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { createPlan, listServers } from "../../../../core/plan/plan";
+import type { CloudSession } from "../../../../clients/openstack/session.ts";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { createPlan, listServers } from "../../../../core/plan/plan.ts";
 import {
   BOOKWORM,
   cloud,
@@ -13,10 +13,10 @@ import {
   problemPaths,
   session,
   setMockImages,
-} from "../../../support/mockCloud";
-import { stateOf } from "../../../support/state";
-import { dualStack, specOf } from "../../../support/specs";
-import type { StateResource } from "../../../../core/state/resources";
+} from "../../../support/mockCloud.ts";
+import { stateOf } from "../../../support/state.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 before(installCloudMocks);
 beforeEach(() => setMockImages(BOOKWORM, BOOKWORM));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import type { Problem } from "../../../../core/config/problems";
-import { createPlan } from "../../../../core/plan/plan";
+import type { Problem } from "../../../../core/config/problems.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
 import {
   BOOKWORM,
   cloud,
@@ -14,9 +14,9 @@ import {
   defaultClusterState,
   SUBNETS,
   TRIXIE,
-} from "../../../support/mockCloud";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
+} from "../../../support/mockCloud.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
 
 before(installCloudMocks);
 

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { decommissionDepartingServers } from "../../../../components/decommission";
-import { probeTcpPort, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
-import type { SshConnection } from "../../../../components/machines/machine";
-import { createPlan } from "../../../../core/plan/plan";
-import { ACCEPTED_QUORUM_RISK } from "../../../support/changes";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change.ts";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
+import { decommissionDepartingServers } from "../../../../components/decommission.ts";
+import { probeTcpPort, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers.ts";
+import type { SshConnection } from "../../../../components/machines/machine.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { ACCEPTED_QUORUM_RISK } from "../../../support/changes.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 /** The change that results from removing dc3. */
 function changeWith(declaredLost: string[]): Change {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { renderConfigTextByServer } from "../../../../core/diff/files";
-import { checkExistingHosts, type ExistingHostFacts } from "../../../../program/checks/existingHosts";
-import { createPlan } from "../../../../core/plan/plan";
-import { ALL_SECRETS } from "../../../support/changes";
-import { stackOnExistingHosts, ipv4StackOnExistingHosts, type RawStack, specOf } from "../../../support/specs";
-import { SAMPLES } from "../../../support/samples";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { splitConfigLines } from "../../../../core/base/configLine";
+import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
+import { checkExistingHosts, type ExistingHostFacts } from "../../../../program/checks/existingHosts.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { ALL_SECRETS } from "../../../support/changes.ts";
+import { stackOnExistingHosts, ipv4StackOnExistingHosts, type RawStack, specOf } from "../../../support/specs.ts";
+import { SAMPLES } from "../../../support/samples.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { splitConfigLines } from "../../../../core/base/configLine.ts";
 
 /** The problems found on hosts that have these facts and were deployed with this stack file. */
 function findProblems(raw: RawStack, ...said: Partial<ExistingHostFacts>[]): string[] {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { warnIrreversibleUpgrade } from "../../../../program/checks/images";
-import { createPlan } from "../../../../core/plan/plan";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { warnIrreversibleUpgrade } from "../../../../program/checks/images.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
 import {
   BOOKWORM,
   setMockImages,
@@ -12,11 +12,11 @@ import {
   findCloudProblems,
   defaultClusterState,
   TRIXIE,
-} from "../../../support/mockCloud";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { minimalStoreConfig } from "../../../support/vendors";
-import type { StateResource } from "../../../../core/state/resources";
+} from "../../../support/mockCloud.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { minimalStoreConfig } from "../../../support/vendors.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 before(installCloudMocks);
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { BOOKWORM, setMockImages, installCloudMocks, findCloudProblems, TRIXIE } from "../../../support/mockCloud";
+import { BOOKWORM, setMockImages, installCloudMocks, findCloudProblems, TRIXIE } from "../../../support/mockCloud.ts";
 
 before(installCloudMocks);
 

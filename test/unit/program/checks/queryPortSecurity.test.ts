@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CloudSession } from "../../../../clients/openstack/session";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { createPlan } from "../../../../core/plan/plan";
-import { queryPortSecurity } from "../../../../program/checks/queryPortSecurity";
-import { defaultClusterState, problemPaths } from "../../../support/mockCloud";
-import { dualStack, specOf } from "../../../support/specs";
-import type { StateResource } from "../../../../core/state/resources";
+import type { CloudSession } from "../../../../clients/openstack/session.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { queryPortSecurity } from "../../../../program/checks/queryPortSecurity.ts";
+import { defaultClusterState, problemPaths } from "../../../support/mockCloud.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 const NOTHING = { enablesPortSecurity: false, problems: [] };
 

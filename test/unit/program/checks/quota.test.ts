@@ -10,7 +10,7 @@ import {
   findCloudProblems,
   defaultClusterState,
   TRIXIE,
-} from "../../../support/mockCloud";
+} from "../../../support/mockCloud.ts";
 
 before(installCloudMocks);
 

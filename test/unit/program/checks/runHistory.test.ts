@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { afterEach, beforeEach, mock, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { CloudHttpError, type CloudSession } from "../../../../clients/openstack/session";
-import type { Deployed } from "../../../../core/state/deployed";
-import { checkRunHistory } from "../../../../program/checks/runHistory";
-import { temporaryFolder } from "../../../support/folder";
+import { CloudHttpError, type CloudSession } from "../../../../clients/openstack/session.ts";
+import type { Deployed } from "../../../../core/state/deployed.ts";
+import { checkRunHistory } from "../../../../program/checks/runHistory.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 let warnings = "";
 beforeEach(() => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeClusterChange, NO_OPERATOR_OVERRIDES, type OperatorOverrides } from "../../../../core/diff/change";
-import { createPlan } from "../../../../core/plan/plan";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { checkServerData } from "../../../../program/checks/serverData";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES, type OperatorOverrides } from "../../../../core/diff/change.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { checkServerData } from "../../../../program/checks/serverData.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
 
 const WRITABLE = { writable: ["storage"] };
 const SMALLER = { perDatacenter: { dc1: 1, dc2: 1 } };

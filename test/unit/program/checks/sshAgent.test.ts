@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkSshAgent } from "../../../../program/checks/sshAgent";
-import { readRunOptions } from "../../../../program/options";
-import { temporaryFolder } from "../../../support/folder";
+import { checkSshAgent } from "../../../../program/checks/sshAgent.ts";
+import { readRunOptions } from "../../../../program/options.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 test("SSH_AUTH_SOCK is a problem only if its agent is gone and the command plugin is the official one", async (t) => {
   const folder = temporaryFolder();

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import type { CloudSession } from "../../../../clients/openstack/session";
-import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { createPlan } from "../../../../core/plan/plan";
-import { checkCinderVolumes } from "../../../../program/checks/volumes";
+import type { CloudSession } from "../../../../clients/openstack/session.ts";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../core/diff/change.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { checkCinderVolumes } from "../../../../program/checks/volumes.ts";
 import {
   BOOKWORM,
   findCloudProblems,
@@ -13,9 +13,9 @@ import {
   problemPaths,
   setMockImages,
   TRIXIE,
-} from "../../../support/mockCloud";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
+} from "../../../support/mockCloud.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
 
 before(installCloudMocks);
 

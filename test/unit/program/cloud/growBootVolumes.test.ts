@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import type { CloudSession } from "../../../../clients/openstack/session";
-import { SshPool, type SshServer } from "../../../../clients/ssh/sshPool";
-import type { PlannedAndDeployedServer } from "../../../../core/diff/matched";
-import { growBootVolumes } from "../../../../program/cloud/growBootVolumes";
+import type { CloudSession } from "../../../../clients/openstack/session.ts";
+import { SshPool, type SshServer } from "../../../../clients/ssh/sshPool.ts";
+import type { PlannedAndDeployedServer } from "../../../../core/diff/matched.ts";
+import { growBootVolumes } from "../../../../program/cloud/growBootVolumes.ts";
 
 const IDS = ["db-dc1", "db-dc2"];
 

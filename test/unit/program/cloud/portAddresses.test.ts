@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change";
-import { addPortAddresses } from "../../../../program/cloud/portAddresses";
-import type { Problem } from "../../../../core/config/problems";
-import { createPlan } from "../../../../core/plan/plan";
-import { CloudSession } from "../../../../clients/openstack/session";
-import { dualStack, type RawStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import type { StateResource } from "../../../../core/state/resources";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { addPortAddresses } from "../../../../program/cloud/portAddresses.ts";
+import type { Problem } from "../../../../core/config/problems.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { CloudSession } from "../../../../clients/openstack/session.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
 
 /*
  * Tests the Neutron requests that precede a move to another external network. For a real Neutron, see

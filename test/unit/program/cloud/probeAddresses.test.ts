@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { matchServers } from "../../../../core/diff/change";
-import { newExternalAddresses } from "../../../../program/checks/takenAddresses";
-import { checkCloudUserRole, probeAddresses } from "../../../../program/cloud/probeAddresses";
-import type { Problem } from "../../../../core/config/problems";
-import { createPlan } from "../../../../core/plan/plan";
-import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { matchServers } from "../../../../core/diff/change.ts";
+import { newExternalAddresses } from "../../../../program/checks/takenAddresses.ts";
+import { checkCloudUserRole, probeAddresses } from "../../../../program/cloud/probeAddresses.ts";
+import type { Problem } from "../../../../core/config/problems.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 /*
  * On a shared network, Neutron reveals another project's addresses only by refusing them. For a real Neutron, see

@@ -3,15 +3,15 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange, type Change } from "../../../../core/diff/change";
-import type { ZoneCapacity } from "../../../../core/diff/zoneMoves";
-import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity";
-import { createPlan } from "../../../../core/plan/plan";
-import { CloudSession } from "../../../../clients/openstack/session";
-import { until } from "../../../../clients/poll";
-import { dualStack, specOf } from "../../../support/specs";
-import { stateOf } from "../../../support/state";
-import { parseDeployedState } from "../../../../core/state/parseState";
+import { computeClusterChange, type Change } from "../../../../core/diff/change.ts";
+import type { ZoneCapacity } from "../../../../core/diff/zoneMoves.ts";
+import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { CloudSession } from "../../../../clients/openstack/session.ts";
+import { until } from "../../../../clients/poll.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 /*
  * Tests the Nova requests that probe a zone's capacity, and that no probe server remains. For a real Nova, see

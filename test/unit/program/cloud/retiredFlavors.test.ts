@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { INSTANCE_TYPE } from "../../../../core/state/resources";
-import { NO_CLOUD_FACTS } from "../../../../core/diff/change";
-import { keepRetiredFlavors } from "../../../../program/cloud/retiredFlavors";
-import { diffAgainstDefault } from "../../../support/replacements";
-import { dualStack } from "../../../support/specs";
+import { INSTANCE_TYPE } from "../../../../core/state/resources.ts";
+import { NO_CLOUD_FACTS } from "../../../../core/diff/change.ts";
+import { keepRetiredFlavors } from "../../../../program/cloud/retiredFlavors.ts";
+import { diffAgainstDefault } from "../../../support/replacements.ts";
+import { dualStack } from "../../../support/specs.ts";
 
 test("the provider is not given a retired flavor, and a resize from one becomes an update of the tags", () => {
   const retiredFlavors = { "db-dc1": "m1.small", "lb-dc1": "m1.small" };

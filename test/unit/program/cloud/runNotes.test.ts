@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { RunNotes } from "../../../../program/cloud/runNotes";
-import { CloudHttpError, type CloudSession } from "../../../../clients/openstack/session";
+import { RunNotes } from "../../../../program/cloud/runNotes.ts";
+import { CloudHttpError, type CloudSession } from "../../../../clients/openstack/session.ts";
 
 /** A fake Nova with these server descriptions by ID. Servers in `locked` reject updates. */
 function nova(descriptions: Record<string, string | null>, locked: readonly string[] = []) {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change";
-import { parseDeployedState } from "../../../../core/state/parseState";
-import { watchServerFailures } from "../../../../program/cloud/serverFailures";
-import type { Problem } from "../../../../core/config/problems";
-import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
-import { createPlan } from "../../../../core/plan/plan";
-import { dualStack, specOf } from "../../../support/specs";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { watchServerFailures } from "../../../../program/cloud/serverFailures.ts";
+import type { Problem } from "../../../../core/config/problems.ts";
+import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../../support/specs.ts";
 
 test("the failure watcher keeps polling Nova after an error, reports each server once, and stops if the login is refused", async (t) => {
   // The watcher does not keep the process alive by itself.

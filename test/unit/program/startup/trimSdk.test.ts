@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { execOrThrow } from "../../../../clients/exec";
-import { PACKAGE_ROOT } from "../../../../clients/project";
+import { execOrThrow } from "../../../../clients/exec.ts";
+import { PACKAGE_ROOT } from "../../../../clients/project.ts";
 
 test("the SDK loads the compiler only once a program serializes a function, and keeps all its exports", async () => {
   const script = `require("./program/startup/trimSdk");

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { execOrThrow } from "../../../../clients/exec";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project";
-import { temporaryFolder } from "../../../support/folder";
+import { execOrThrow } from "../../../../clients/exec.ts";
+import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 test("the loader runs an edited file, even if its size and modification time are unchanged", async (t) => {
   const folder = temporaryFolder();

@@ -4,14 +4,14 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { until } from "../../../../clients/poll";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project";
-import type { MonitorSpec } from "../../../support/monitors/client";
-import { computeWebSocketAccept } from "../../../support/monitors/openConnections";
-import type { MonitorSummary } from "../../../support/monitors/lines";
-import { ConnectionMonitors } from "../../../support/monitors/monitors";
+import { until } from "../../../../clients/poll.ts";
+import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
+import type { MonitorSpec } from "../../../support/monitors/client.ts";
+import { computeWebSocketAccept } from "../../../support/monitors/openConnections.ts";
+import type { MonitorSummary } from "../../../support/monitors/lines.ts";
+import { ConnectionMonitors } from "../../../support/monitors/monitors.ts";
 
-const CLIENT = join(__dirname, "../../../support/monitors/client.ts");
+const CLIENT = join(import.meta.dirname, "../../../support/monitors/client.ts");
 
 describe("HTTP connection monitors", () => {
   let server: Server;

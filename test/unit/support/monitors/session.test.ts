@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../../clients/poll";
-import { temporaryFolder } from "../../../support/folder";
-import type { MonitorSummary } from "../../../support/monitors/lines";
-import { ConnectionMonitors } from "../../../support/monitors/monitors";
+import { until } from "../../../../clients/poll.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
+import type { MonitorSummary } from "../../../support/monitors/lines.ts";
+import { ConnectionMonitors } from "../../../support/monitors/monitors.ts";
 
-const SCRIPT = join(__dirname, "../../../support/monitors/session.py");
+const SCRIPT = join(import.meta.dirname, "../../../support/monitors/session.py");
 
 /** A fake pymysql. Its first connection is lost on the fifth statement, and its second connection is refused. */
 const FAKE_DRIVER = `

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type SuitePart, runPart } from "../../../support/runner/parts";
-import { temporaryFolder } from "../../../support/folder";
+import { type SuitePart, runPart } from "../../../support/runner/parts.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 const part = (command: SuitePart["command"], more: Partial<SuitePart> = {}): SuitePart => ({
   ...{ name: "a part", command, count: "exit" as const },

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test, type TestContext } from "node:test";
-import { ROOT } from "../../../../clients/lab/paths";
-import { longSuite, selectableSuite } from "../../../suites";
-import { temporaryFolder } from "../../../support/folder";
-import type { SuitePart } from "../../../support/runner/parts";
-import { SavedResults } from "../../../support/runner/results";
-import { listParts, runSuite } from "../../../support/runner/runSuite";
-import { formatSummary } from "../../../support/runner/summary";
+import { ROOT } from "../../../../clients/lab/paths.ts";
+import { longSuite, selectableSuite } from "../../../suites.ts";
+import { temporaryFolder } from "../../../support/folder.ts";
+import type { SuitePart } from "../../../support/runner/parts.ts";
+import { SavedResults } from "../../../support/runner/results.ts";
+import { listParts, runSuite } from "../../../support/runner/runSuite.ts";
+import { formatSummary } from "../../../support/runner/summary.ts";
 
 function setUp(t: TestContext) {
   const folder = temporaryFolder();

@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { temporaryFolder } from "../../../support/folder";
+import { temporaryFolder } from "../../../support/folder.ts";
 
-const SCRIPT = join(__dirname, "../../../support/vendor-packages/micromamba.sh");
+const SCRIPT = join(import.meta.dirname, "../../../support/vendor-packages/micromamba.sh");
 const BINARY = "the micromamba binary";
 
 /** Runs the script with a PATH that has no micromamba, and a curl that serves the binary and the given checksum. */

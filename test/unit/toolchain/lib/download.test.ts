@@ -3,11 +3,11 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { temporaryFolder } from "../../../support/folder";
+import { temporaryFolder } from "../../../support/folder.ts";
 
 /* Tests the download of Pulumi's release archive, with a fake curl that serves files from a local folder. */
 
-const LIBRARY = join(__dirname, "../../../..", "toolchain", "lib");
+const LIBRARY = join(import.meta.dirname, "../../../..", "toolchain", "lib");
 const folder = temporaryFolder();
 const at = (name: string): string => join(folder.path, name);
 const shell = (text: string): string => execFileSync("sh", ["-ec", text], { cwd: folder.path }).toString().trim();

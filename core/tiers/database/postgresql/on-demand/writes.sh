@@ -1,5 +1,5 @@
 #!/bin/sh
-# The PostgreSQL test writes of `ha-cluster drill`. Prepended to operations/drill/probes/writes.sh.
+# The PostgreSQL test writes of `ha-cluster drill`. Prepended to commands/drill/probes/writes.sh.
 HERE=/opt/ha-cluster
 . "$HERE/common.sh"
 . "$HERE/postgresql-ask.sh"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The MongoDB test writes of `ha-cluster drill`. Prepended to operations/drill/probes/writes.sh.
+# The MongoDB test writes of `ha-cluster drill`. Prepended to commands/drill/probes/writes.sh.
 # shellcheck source=/dev/null
 . /etc/ha-cluster/secrets/store
 WRITES_USER=app-$(printf %s "$CLIENT_PASSWORD" | sha256sum | cut -c 1-8)

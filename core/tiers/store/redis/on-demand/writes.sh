@@ -1,5 +1,5 @@
 #!/bin/sh
-# The Redis test writes of `ha-cluster drill`. Prepended to operations/drill/probes/writes.sh.
+# The Redis test writes of `ha-cluster drill`. Prepended to commands/drill/probes/writes.sh.
 # shellcheck source=/dev/null
 . /etc/ha-cluster/secrets/store
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkAuthorizedKeys } from "../../../../../core/config/checks/authorizedKeys";
-import { createPlan } from "../../../../../core/plan/plan";
-import { renderOperatorSshKeyFiles } from "../../../../../core/render/logins";
-import { fc } from "../../../../support/randomCases";
-import { dualStack, specOf } from "../../../../support/specs";
+import { checkAuthorizedKeys } from "../../../../../core/config/checks/authorizedKeys.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { renderOperatorSshKeyFiles } from "../../../../../core/push/render/logins.ts";
+import { fc } from "../../../../support/randomCases.ts";
+import { dualStack, specOf } from "../../../../support/specs.ts";
 
 /** Encodes a public key in the RFC 4253 format, where each field is prefixed with its length. */
 function blob(...fields: (string | Uint8Array)[]): string {

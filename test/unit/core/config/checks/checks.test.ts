@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { goodStack } from "../fixtures/bad-stacks";
-import { problemPathsOf, minimalStack, specOf } from "../fixtures/stacks";
+import { goodStack } from "../fixtures/bad-stacks.ts";
+import { problemPathsOf, minimalStack, specOf } from "../fixtures/stacks.ts";
 
 // Covers what test/support/bad-stacks does not: valid input, and errors that must not cause follow-up errors.
 

@@ -5,12 +5,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../../../../../core/base/encrypted";
-import type { Problem } from "../../../../../core/config/problems";
-import { validate } from "../../../../../core/config/validate";
-import { keyPairFromSeed } from "../../../../../core/secrets/openssh";
-import { existingStack, goodStack } from "../fixtures/bad-stacks";
-import { CERTIFICATE, OTHER_CERTIFICATE, PRIVATE_KEY } from "../fixtures/pem";
+import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../../../../../core/base/encrypted.ts";
+import type { Problem } from "../../../../../core/config/problems.ts";
+import { validate } from "../../../../../core/config/validate.ts";
+import { keyPairFromSeed } from "../../../../../core/secrets/openssh.ts";
+import { existingStack, goodStack } from "../fixtures/bad-stacks.ts";
+import { CERTIFICATE, OTHER_CERTIFICATE, PRIVATE_KEY } from "../fixtures/pem.ts";
 
 function validateRootSecret(rootSecret: unknown): Problem[] {
   return validate({ ...goodStack(), rootSecret }, "dev").problems;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../../../../../core/config/schema/messages";
+import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../../../../../core/config/schema/messages.ts";
 
 test("key paths use the syntax of `pulumi config set --path`", () => {
   assert.equal(formatKeyPath(["external", "vipRanges", 1]), "external.vipRanges[1]");

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { readStackFile } from "../../../../../core/config/readStackFile";
-import { getStackKeyDocs, listSchemaKeys } from "../../../../../core/config/schema/introspect";
-import { stackFileSchema } from "../../../../../core/config/schema/stackFile";
-import { validate } from "../../../../../core/config/validate";
-import { STACK_KEY_EFFECTS } from "../../../../../core/diff/effects";
+import { readStackFile } from "../../../../../core/config/readStackFile.ts";
+import { getStackKeyDocs, listSchemaKeys } from "../../../../../core/config/schema/introspect.ts";
+import { stackFileSchema } from "../../../../../core/config/schema/stackFile.ts";
+import { validate } from "../../../../../core/config/validate.ts";
+import { STACK_KEY_EFFECTS } from "../../../../../core/diff/effects.ts";
 
-const DOCS = path.join(__dirname, "../../../../../docs");
+const DOCS = path.join(import.meta.dirname, "../../../../../docs");
 
 test("the example stack is valid and has every key except one-off keys and `backup`", () => {
   const { raw, problems } = readStackFile(path.join(DOCS, "examples/Pulumi.acme.yaml"));

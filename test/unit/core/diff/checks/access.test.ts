@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isNewCluster, checkSshExposure } from "../../../../../core/diff/checks/access";
-import { createPlan } from "../../../../../core/plan/plan";
-import { dualStack, specOf } from "../../../../support/specs";
-import { stateOf } from "../../../../support/state";
-import { parseDeployedState } from "../../../../../core/state/parseState";
+import { isNewCluster, checkSshExposure } from "../../../../../core/diff/checks/access.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../../../support/specs.ts";
+import { stateOf } from "../../../../support/state.ts";
+import { parseDeployedState } from "../../../../../core/state/parseState.ts";
 
 test("ssh.allowedFrom must be set explicitly on OpenStack, even to allow all addresses", () => {
   const made = { source: "openstack" as const };

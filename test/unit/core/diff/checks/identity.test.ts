@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
-import { computeClusterChange, managedServers } from "../../../../../core/diff/change";
-import { deployedLayout } from "../../../../../core/diff/deployedLayout";
-import { renderConfigTextByServer } from "../../../../../core/diff/files";
-import { pinSlots } from "../../../../../core/diff/pinSlots";
+import { computeClusterChange, managedServers } from "../../../../../core/diff/change.ts";
+import { deployedLayout } from "../../../../../core/diff/deployedLayout.ts";
+import { renderConfigTextByServer } from "../../../../../core/diff/files.ts";
+import { pinSlots } from "../../../../../core/diff/pinSlots.ts";
 import {
   networkContainsIp,
   containsNetwork,
@@ -14,24 +14,24 @@ import {
   nthIp,
   parseIp,
   parseNetwork,
-} from "../../../../../core/config/ip";
-import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../../core/config/slots";
-import { formatProblems } from "../../../../../core/config/problems";
-import type { Spec } from "../../../../../core/config/spec";
-import { validate } from "../../../../../core/config/validate";
-import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../../../../core/plan/addresses";
-import { checkPlan } from "../../../../../core/plan/lint/check";
-import { createPlan, listServers, type Plan } from "../../../../../core/plan/plan";
-import { scaledRunCount, fc } from "../../../../support/randomCases";
-import { dualStack, type RawStack } from "../../../../support/specs";
-import { checkInternalGatewayUnchanged } from "../../../../../core/diff/checks/identity";
-import { renderServerFiles } from "../../../../../core/render/files";
-import { filesOf } from "../../../../../core/state/ServerFiles";
-import { stateOf, toConfigs } from "../../../../support/state";
-import { NOW } from "../../plan/planMutations";
-import { SAMPLES } from "../../../../support/samples";
-import { changedFiles } from "../../../../../core/render/bundle";
-import { parseDeployedState } from "../../../../../core/state/parseState";
+} from "../../../../../core/config/ip.ts";
+import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../../core/config/slots.ts";
+import { formatProblems } from "../../../../../core/config/problems.ts";
+import type { Spec } from "../../../../../core/config/spec.ts";
+import { validate } from "../../../../../core/config/validate.ts";
+import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../../../../core/plan/addresses.ts";
+import { checkPlan } from "../../../../../core/plan/lint/check.ts";
+import { createPlan, listServers, type Plan } from "../../../../../core/plan/plan.ts";
+import { scaledRunCount, fc } from "../../../../support/randomCases.ts";
+import { dualStack, type RawStack } from "../../../../support/specs.ts";
+import { checkInternalGatewayUnchanged } from "../../../../../core/diff/checks/identity.ts";
+import { renderServerFiles } from "../../../../../core/push/render/serverFiles.ts";
+import { filesOf } from "../../../../../core/state/ServerFiles.ts";
+import { stateOf, toConfigs } from "../../../../support/state.ts";
+import { NOW } from "../../plan/planMutations.ts";
+import { SAMPLES } from "../../../../support/samples.ts";
+import { changedFiles } from "../../../../../core/push/render/bundle.ts";
+import { parseDeployedState } from "../../../../../core/state/parseState.ts";
 
 interface Internal {
   cidr: string;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { findChangeProblems, testRefusedChange } from "../../../../support/changes";
-import { dualStack } from "../../../../support/specs";
+import { findChangeProblems, testRefusedChange } from "../../../../support/changes.ts";
+import { dualStack } from "../../../../support/specs.ts";
 
 describe("changes to the shared storage", () => {
   const storage = { size: 10 };

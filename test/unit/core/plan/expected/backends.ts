@@ -1,20 +1,20 @@
-import type { Problem } from "../../../../../core/config/problems";
-import type { Service, Spec } from "../../../../../core/config/spec";
-import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster";
-import { databaseBackendOf, getDatabaseEngine, READERS_BACKEND } from "../../../../../core/tiers/database/engines";
-import { planUnmanagedBackends } from "../../../../../core/plan/existing";
-import type { Backend } from "../../../../../core/plan/haproxy";
-import type { Plan } from "../../../../../core/plan/plan";
-import type { BackendServer } from "../../../../../core/plan/servers";
+import type { Problem } from "../../../../../core/config/problems.ts";
+import type { Service, Spec } from "../../../../../core/config/spec.ts";
+import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster.ts";
+import { databaseBackendOf, getDatabaseEngine, READERS_BACKEND } from "../../../../../core/tiers/database/engines.ts";
+import { planUnmanagedBackends } from "../../../../../core/hosts/plan/existing.ts";
+import type { Backend } from "../../../../../core/tiers/balancer/plan/haproxy.ts";
+import type { Plan } from "../../../../../core/plan/plan.ts";
+import type { BackendServer } from "../../../../../core/plan/servers.ts";
 import {
   internalPlanError,
   groupBy,
   checkEachLoadBalancer,
   findDuplicates,
-} from "../../../../../core/plan/lint/report";
-import { getStoreBackendName, getStoreDefinition } from "../../../../../core/tiers/store/stores";
+} from "../../../../../core/plan/lint/report.ts";
+import { getStoreBackendName, getStoreDefinition } from "../../../../../core/tiers/store/stores.ts";
 
-const FILE = "core/plan/planHaproxy.ts";
+const FILE = "core/tiers/balancer/plan/planHaproxy.ts";
 
 type Target = Pick<Backend["servers"][number], "address" | "port">;
 

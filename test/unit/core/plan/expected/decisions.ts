@@ -1,10 +1,10 @@
-import type { Problem } from "../../../../../core/config/problems";
-import type { Spec } from "../../../../../core/config/spec";
-import { checkEachLoadBalancer } from "../../../../../core/plan/lint/report";
-import type { Plan } from "../../../../../core/plan/plan";
-import { checkBackends } from "./backends";
-import { checkFlows } from "./flows";
-import { checkInstances } from "./instances";
+import type { Problem } from "../../../../../core/config/problems.ts";
+import type { Spec } from "../../../../../core/config/spec.ts";
+import { checkEachLoadBalancer } from "../../../../../core/plan/lint/report.ts";
+import type { Plan } from "../../../../../core/plan/plan.ts";
+import { checkBackends } from "./backends.ts";
+import { checkFlows } from "./flows.ts";
+import { checkInstances } from "./instances.ts";
 
 /** Compares the plan's decisions with independently derived expectations. The product's lint does not check these. */
 export function checkDecisions(spec: Spec, planned: Plan): Problem[] {

@@ -1,20 +1,20 @@
-import type { Problem } from "../../../../../core/config/problems";
-import { RELEASE_TRANSFER_PORT, type Spec } from "../../../../../core/config/spec";
-import { SSH_PORT, type FirewallZone } from "../../../../../core/plan/firewall";
-import { METRICS_PORT, HAPROXY_PEERS_PORT } from "../../../../../core/plan/haproxy";
+import type { Problem } from "../../../../../core/config/problems.ts";
+import { RELEASE_TRANSFER_PORT, type Spec } from "../../../../../core/config/spec.ts";
+import { SSH_PORT, type FirewallZone } from "../../../../../core/plan/firewall.ts";
+import { METRICS_PORT, HAPROXY_PEERS_PORT } from "../../../../../core/tiers/balancer/plan/haproxy.ts";
 import {
   checkAllowedTraffic,
   isRuleRequiredByStackFile,
   type AddressesByFirewallZone,
   type RequiredTraffic,
   addressesByFirewallZone,
-} from "../../../../../core/plan/lint/firewall";
-import type { Plan } from "../../../../../core/plan/plan";
-import { RELAY_VXLAN_PORT } from "../../../../../core/plan/relay";
-import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster";
-import { getDatabaseEngine } from "../../../../../core/tiers/database/engines";
-import { getStoreDefinition } from "../../../../../core/tiers/store/stores";
-import { HAPROXY_AGENT_PORT } from "../../../../../core/tiers/app/agent";
+} from "../../../../../core/plan/lint/firewall.ts";
+import type { Plan } from "../../../../../core/plan/plan.ts";
+import { RELAY_VXLAN_PORT } from "../../../../../core/tiers/balancer/plan/relay.ts";
+import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster.ts";
+import { getDatabaseEngine } from "../../../../../core/tiers/database/engines.ts";
+import { getStoreDefinition } from "../../../../../core/tiers/store/stores.ts";
+import { HAPROXY_AGENT_PORT } from "../../../../../core/tiers/app/agent.ts";
 
 /** Checks the firewall rules of the internal network, and the external rules for ICMP and VRRP. */
 export function checkFlows(spec: Spec, planned: Plan): Problem[] {

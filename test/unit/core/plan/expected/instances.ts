@@ -1,11 +1,11 @@
-import type { Problem } from "../../../../../core/config/problems";
-import type { Spec } from "../../../../../core/config/spec";
-import { internalPlanError } from "../../../../../core/plan/lint/report";
-import type { PlannedLoadBalancer } from "../../../../../core/plan/plan";
-import type { LoadBalancer } from "../../../../../core/plan/servers";
-import type { VrrpInstance } from "../../../../../core/plan/vrrp";
+import type { Problem } from "../../../../../core/config/problems.ts";
+import type { Spec } from "../../../../../core/config/spec.ts";
+import { internalPlanError } from "../../../../../core/plan/lint/report.ts";
+import type { PlannedLoadBalancer } from "../../../../../core/plan/plan.ts";
+import type { LoadBalancer } from "../../../../../core/plan/servers.ts";
+import type { VrrpInstance } from "../../../../../core/tiers/balancer/plan/vrrp.ts";
 
-const FILE = "core/plan/vrrp.ts";
+const FILE = "core/tiers/balancer/plan/vrrp.ts";
 const PATH = "(keepalived)";
 
 /** The source address of the load balancer's VRRP adverts for this instance. */

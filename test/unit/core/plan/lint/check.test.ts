@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatProblems } from "../../../../../core/config/problems";
-import { checkDecisions } from "../expected/decisions";
-import { checkPlan } from "../../../../../core/plan/lint/check";
-import { createPlan } from "../../../../../core/plan/plan";
-import { renderServerFiles } from "../../../../../core/render/files";
-import { checkRenderedFiles } from "../../../../../core/render/lint/lint";
-import { SAMPLES } from "../../../../support/samples";
-import { fc } from "../../../../support/randomCases";
-import { dualStack, ipv4Only, specOf, type RawStack } from "../../../../support/specs";
-import { existingStack } from "../../config/fixtures/bad-stacks";
-import { NOW } from "../planMutations";
+import { formatProblems } from "../../../../../core/config/problems.ts";
+import { checkDecisions } from "../expected/decisions.ts";
+import { checkPlan } from "../../../../../core/plan/lint/check.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { renderServerFiles } from "../../../../../core/push/render/serverFiles.ts";
+import { checkRenderedFiles } from "../../../../../core/push/render/lint/lint.ts";
+import { SAMPLES } from "../../../../support/samples.ts";
+import { fc } from "../../../../support/randomCases.ts";
+import { dualStack, ipv4Only, specOf, type RawStack } from "../../../../support/specs.ts";
+import { existingStack } from "../../config/fixtures/bad-stacks.ts";
+import { NOW } from "../planMutations.ts";
 
 test("the plan for existing load balancers has no errors", () => {
   const spec = specOf(existingStack());

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { FirewallRule, FirewallZone } from "../../../../../core/plan/firewall";
-import { DATABASE_ENGINES } from "../../../../../core/tiers/database/engines";
-import type { Plan } from "../../../../../core/plan/plan";
-import { dualStack, fullFeaturedStack } from "../../../../support/specs";
-import { testPlanMutation, removeFirst, findPlanProblems } from "../planMutations";
+import type { FirewallRule, FirewallZone } from "../../../../../core/plan/firewall.ts";
+import { DATABASE_ENGINES } from "../../../../../core/tiers/database/engines.ts";
+import type { Plan } from "../../../../../core/plan/plan.ts";
+import { dualStack, fullFeaturedStack } from "../../../../support/specs.ts";
+import { testPlanMutation, removeFirst, findPlanProblems } from "../planMutations.ts";
 
 type Layer = "flows" | "cloudFlows";
 

@@ -1,7 +1,7 @@
 import { describe } from "node:test";
-import { HTTP_CHECK_DEFAULTS } from "../../../../../core/plan/timers";
-import { dualStack, fullFeaturedStack } from "../../../../support/specs";
-import { findBackend, findLoadBalancer, testPlanMutation, removeFirst, findFrontend } from "../planMutations";
+import { HTTP_CHECK_DEFAULTS } from "../../../../../core/tiers/balancer/plan/timers.ts";
+import { dualStack, fullFeaturedStack } from "../../../../support/specs.ts";
+import { findBackend, findLoadBalancer, testPlanMutation, removeFirst, findFrontend } from "../planMutations.ts";
 
 describe("VIPs in haproxy's binds", () => {
   testPlanMutation(

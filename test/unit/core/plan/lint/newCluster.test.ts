@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../../core/config/slots";
-import { validateAndPlan } from "../../../../../core/plan/load";
-import { renderPingTargets } from "../../../../../core/render/network";
-import { dualStack, stackOnExistingHosts, type RawStack } from "../../../../support/specs";
-import { NOW } from "../planMutations";
+import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../../core/config/slots.ts";
+import { validateAndPlan } from "../../../../../core/plan/load.ts";
+import { renderPingTargets } from "../../../../../core/push/render/network.ts";
+import { dualStack, stackOnExistingHosts, type RawStack } from "../../../../support/specs.ts";
+import { NOW } from "../planMutations.ts";
 
 function validationMessages(raw: RawStack, deployed: DeployedLayout): [problems: string[], warnings: string[]] {
   const { problems, warnings } = validateAndPlan(raw, "dev", NOW, deployed);

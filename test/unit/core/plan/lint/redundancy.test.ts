@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { validateAndPlan } from "../../../../../core/plan/load";
-import { renderServerFiles } from "../../../../../core/render/files";
-import { checkRenderedFiles } from "../../../../../core/render/lint/lint";
-import { SAMPLES } from "../../../../support/samples";
-import { dualStack } from "../../../../support/specs";
+import { validateAndPlan } from "../../../../../core/plan/load.ts";
+import { renderServerFiles } from "../../../../../core/push/render/serverFiles.ts";
+import { checkRenderedFiles } from "../../../../../core/push/render/lint/lint.ts";
+import { SAMPLES } from "../../../../support/samples.ts";
+import { dualStack } from "../../../../support/specs.ts";
 
 test("small groups are planned and rendered, with a warning for each that is in one datacenter", () => {
   const appServers = {

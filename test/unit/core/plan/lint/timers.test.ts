@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { checkTimers } from "../../../../../core/plan/lint/timers";
-import { createPlan } from "../../../../../core/plan/plan";
-import type { HaproxyTimers } from "../../../../../core/plan/timers";
-import type { TrackScript } from "../../../../../core/plan/vrrp";
-import { dualStack, fullFeaturedStack, ipv4Only, specOf, stackOnExistingHosts } from "../../../../support/specs";
-import { findBackend, findLoadBalancer, testPlanMutation, findFrontend, findTrackScript } from "../planMutations";
+import { checkTimers } from "../../../../../core/plan/lint/timers.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import type { HaproxyTimers } from "../../../../../core/tiers/balancer/plan/timers.ts";
+import type { TrackScript } from "../../../../../core/tiers/balancer/plan/vrrp.ts";
+import { dualStack, fullFeaturedStack, ipv4Only, specOf, stackOnExistingHosts } from "../../../../support/specs.ts";
+import { findBackend, findLoadBalancer, testPlanMutation, findFrontend, findTrackScript } from "../planMutations.ts";
 
 /** Only a keepalived without the resident checker has the track script `haproxy`. */
 const OLD_HOSTS = stackOnExistingHosts("ubuntu-20.04");

@@ -1,6 +1,6 @@
 import { describe } from "node:test";
-import { dualStack, fullFeaturedStack } from "../../../../support/specs";
-import { findLoadBalancer, testPlanMutation, removeFirst, findVrrpInstance, findTrackFile } from "../planMutations";
+import { dualStack, fullFeaturedStack } from "../../../../support/specs.ts";
+import { findLoadBalancer, testPlanMutation, removeFirst, findVrrpInstance, findTrackFile } from "../planMutations.ts";
 
 const V6 = "2001:db8:45:67bb::1";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { validateAndPlan } from "../../../../../core/plan/load";
-import { createPlan } from "../../../../../core/plan/plan";
-import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../../../support/specs";
+import { validateAndPlan } from "../../../../../core/plan/load.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { appHost, dualStack, stackOnExistingHosts, specOf } from "../../../../support/specs.ts";
 
 test("automatically sized servers divide the database connections that fixed workers leave", () => {
   const appServers = { app: { perDatacenter: 2 }, fixed: { processes: 5, threads: 10 } };

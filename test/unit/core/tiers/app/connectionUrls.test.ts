@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createPlan } from "../../../../../core/plan/plan";
-import { renderEnvironmentFiles, URL_TEMPLATES_FILE } from "../../../../../core/tiers/app/render/environment";
-import { renderRoleSecretFiles } from "../../../../../core/render/files";
-import { dualStack, specOf } from "../../../../support/specs";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { renderEnvironmentFiles, URL_TEMPLATES_FILE } from "../../../../../core/tiers/app/render/environment.ts";
+import { renderRoleSecretFiles } from "../../../../../core/push/render/serverFiles.ts";
+import { dualStack, specOf } from "../../../../support/specs.ts";
 
 const PASSWORD = "p@ss/{vip}&";
 const ENCODED = "p%40ss%2F%7Bvip%7D%26";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { countServersByDatacenter } from "../../../../../core/tiers/app/countServersByDatacenter";
+import { countServersByDatacenter } from "../../../../../core/tiers/app/countServersByDatacenter.ts";
 
 test("a map lists the datacenters that get servers, or only those that get none", () => {
   const count = (value: number | Record<string, number>): string =>

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withTransitionalBackends } from "../../../../../core/diff/backendTransition";
-import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../../core/diff/change";
-import { checkDiff } from "../../../../../core/diff/checkDiff";
-import { renderConfigTextByServer } from "../../../../../core/diff/files";
-import { renderTemporaryBundle } from "../../../../../core/diff/transitions";
-import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../../core/plan/plan";
-import { addReleasePathsToPlan } from "../../../../../core/tiers/app/release";
-import { SECRETS } from "../../../../support/changes";
-import { fc, scaledRunCount } from "../../../../support/randomCases";
-import { SAMPLES } from "../../../../support/samples";
-import { dualStack, type RawStack, specOf } from "../../../../support/specs";
-import { stateOf } from "../../../../support/state";
-import { summarizeChange } from "../../../../support/summarizeChange";
-import { changedFiles } from "../../../../../core/render/bundle";
-import { parseDeployedState } from "../../../../../core/state/parseState";
+import { withTransitionalBackends } from "../../../../../core/tiers/balancer/diff/backendTransition.ts";
+import { computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../../../../core/diff/change.ts";
+import { checkDiff } from "../../../../../core/diff/checkDiff.ts";
+import { renderConfigTextByServer } from "../../../../../core/diff/files.ts";
+import { renderTemporaryBundle } from "../../../../../core/diff/transitions.ts";
+import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../../core/plan/plan.ts";
+import { addReleasePathsToPlan } from "../../../../../core/tiers/app/release.ts";
+import { SECRETS } from "../../../../support/changes.ts";
+import { fc, scaledRunCount } from "../../../../support/randomCases.ts";
+import { SAMPLES } from "../../../../support/samples.ts";
+import { dualStack, type RawStack, specOf } from "../../../../support/specs.ts";
+import { stateOf } from "../../../../support/state.ts";
+import { summarizeChange } from "../../../../support/summarizeChange.ts";
+import { changedFiles } from "../../../../../core/push/render/bundle.ts";
+import { parseDeployedState } from "../../../../../core/state/parseState.ts";
 
 /** Picks one of the alternatives, or none. */
 const choose = (...alternatives: RawStack[]): fc.Arbitrary<RawStack> => fc.constantFrom({}, ...alternatives);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { validate } from "../../../../../core/config/validate";
-import { renderProxyFiles } from "../../../../../core/tiers/app/proxy/proxyFiles";
-import { createPlan } from "../../../../../core/plan/plan";
-import { dualStack, type RawStack, specOf } from "../../../../support/specs";
+import { validate } from "../../../../../core/config/validate.ts";
+import { renderProxyFiles } from "../../../../../core/tiers/app/proxy/proxyFiles.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { dualStack, type RawStack, specOf } from "../../../../support/specs.ts";
 
 const stackWith = (keys: RawStack): RawStack =>
   dualStack({ storage: { size: 1 }, appServers: { app: { release: "./shop", ...keys } } });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { validate } from "../../../../../core/config/validate";
-import { dualStack, type RawStack, specOf } from "../../../../support/specs";
+import { validate } from "../../../../../core/config/validate.ts";
+import { dualStack, type RawStack, specOf } from "../../../../support/specs.ts";
 
 const stackWith = (keys: RawStack): RawStack => dualStack({ appServers: { app: { release: "./shop", ...keys } } });
 

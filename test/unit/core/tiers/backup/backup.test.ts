@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { renderConfigTextByServer } from "../../../../../core/diff/files";
-import { validate } from "../../../../../core/config/validate";
-import { createPlan, listServers } from "../../../../../core/plan/plan";
-import { renderRoleSecretFiles } from "../../../../../core/render/files";
-import { SAMPLES } from "../../../../support/samples";
-import { BACKUP, dualStack, stackOnExistingHosts, specOf } from "../../../../support/specs";
-import { galera } from "../../../../../core/tiers/database/galera/galera";
-import { changedFiles } from "../../../../../core/render/bundle";
+import { renderConfigTextByServer } from "../../../../../core/diff/files.ts";
+import { validate } from "../../../../../core/config/validate.ts";
+import { createPlan, listServers } from "../../../../../core/plan/plan.ts";
+import { renderRoleSecretFiles } from "../../../../../core/push/render/serverFiles.ts";
+import { SAMPLES } from "../../../../support/samples.ts";
+import { BACKUP, dualStack, stackOnExistingHosts, specOf } from "../../../../support/specs.ts";
+import { galera } from "../../../../../core/tiers/database/galera/galera.ts";
+import { changedFiles } from "../../../../../core/push/render/bundle.ts";
 
 const planWithBackup = (keys: object = {}) => createPlan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
 const SECRETS = { password: "hidden password", privateKey: "hidden key" };

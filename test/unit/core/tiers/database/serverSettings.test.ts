@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planDatabaseBackends, planDatabaseFrontends } from "../../../../../core/plan/database/haproxy";
-import { warnTooManyDatabaseConnections } from "../../../../../core/plan/lint/connections";
-import { createPlan } from "../../../../../core/plan/plan";
-import { summarizeChange } from "../../../../support/summarizeChange";
-import { dualStack, type RawStack, specOf } from "../../../../support/specs";
-import { minimalStoreConfig } from "../../../../support/vendors";
+import { planDatabaseBackends, planDatabaseFrontends } from "../../../../../core/tiers/balancer/plan/databaseProxies.ts";
+import { warnTooManyDatabaseConnections } from "../../../../../core/tiers/balancer/plan/lint/connections.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { summarizeChange } from "../../../../support/summarizeChange.ts";
+import { dualStack, type RawStack, specOf } from "../../../../support/specs.ts";
+import { minimalStoreConfig } from "../../../../support/vendors.ts";
 
 const planOf = (keys: RawStack) => createPlan(specOf(dualStack(keys)));
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { renderConfigTextByServer } from "../../../../../core/diff/files";
-import { checkAddresses } from "../../../../../core/plan/lint/addresses";
-import { createPlan } from "../../../../../core/plan/plan";
-import { renderNfsFiles } from "../../../../../core/tiers/storage/render/nfs";
-import { SAMPLES } from "../../../../support/samples";
-import { dualStack, type RawStack, specOf } from "../../../../support/specs";
+import { renderConfigTextByServer } from "../../../../../core/diff/files.ts";
+import { checkAddresses } from "../../../../../core/plan/lint/addresses.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { renderNfsFiles } from "../../../../../core/tiers/storage/render/nfs.ts";
+import { SAMPLES } from "../../../../support/samples.ts";
+import { dualStack, type RawStack, specOf } from "../../../../support/specs.ts";
 
 describe("the plan of the shared storage", () => {
   const specWith = (keys: RawStack = {}) => specOf(dualStack({ storage: { size: 1 }, ...keys }));

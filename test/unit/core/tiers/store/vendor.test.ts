@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { renderConfigTextByServer } from "../../../../../core/diff/files";
-import { formatProblems } from "../../../../../core/config/problems";
-import { validateAndPlan } from "../../../../../core/plan/load";
-import { createPlan } from "../../../../../core/plan/plan";
-import { planConnectivityMonitors } from "../../../../../core/plan/writerWatches";
-import { storePasswordVariables } from "../../../../../core/tiers/store/render/files";
-import { mongodb } from "../../../../../core/tiers/store/mongodb/mongodb";
+import { renderConfigTextByServer } from "../../../../../core/diff/files.ts";
+import { formatProblems } from "../../../../../core/config/problems.ts";
+import { validateAndPlan } from "../../../../../core/plan/load.ts";
+import { createPlan } from "../../../../../core/plan/plan.ts";
+import { planConnectivityMonitors } from "../../../../../core/tiers/balancer/plan/writerWatches.ts";
+import { storePasswordVariables } from "../../../../../core/tiers/store/render/storeFiles.ts";
+import { mongodb } from "../../../../../core/tiers/store/mongodb/mongodb.ts";
 import {
   type ChangeCase,
   findChangeProblems,
   testRefusedChange,
   ACCEPTED_QUORUM_RISK,
-} from "../../../../support/changes";
-import { scaledRunCount, fc } from "../../../../support/randomCases";
-import { SAMPLES } from "../../../../support/samples";
-import { WITH_QUORUM_RISK, dualStack, type RawStack, specOf } from "../../../../support/specs";
-import { summarizeChange } from "../../../../support/summarizeChange";
-import { minimalStoreConfig, PUBLIC_KEY } from "../../../../support/vendors";
+} from "../../../../support/changes.ts";
+import { scaledRunCount, fc } from "../../../../support/randomCases.ts";
+import { SAMPLES } from "../../../../support/samples.ts";
+import { WITH_QUORUM_RISK, dualStack, type RawStack, specOf } from "../../../../support/specs.ts";
+import { summarizeChange } from "../../../../support/summarizeChange.ts";
+import { minimalStoreConfig, PUBLIC_KEY } from "../../../../support/vendors.ts";
 
 const stackWithStore = (name: string, keys: RawStack = {}, beside: RawStack = {}): RawStack =>
   dualStack({ stores: { [name]: { ...minimalStoreConfig(name), ...keys } }, ...beside });

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Plan, createPlan } from "../../../../../core/plan/plan";
+import { type Plan, createPlan } from "../../../../../core/plan/plan.ts";
 import {
   checkTakeover,
   findDroppedConfigRules,
   type TakeoverHost,
-} from "../../../../../program/hosts/takeover/checkTakeover";
-import { parseHostConfig } from "../../../../../program/hosts/takeover/hostConfig";
+} from "../../../../../program/hosts/takeover/checkTakeover.ts";
+import { parseHostConfig } from "../../../../../program/hosts/takeover/hostConfig.ts";
 import {
   parseLostRuleDigests,
   renderHandwrittenHaproxy,
   renderHandwrittenKeepalived,
-} from "../../../../support/handwrittenConfigs";
-import { ipv4StackOnExistingHosts, type RawStack, specOf } from "../../../../support/specs";
-import { splitConfigLines } from "../../../../../core/base/configLine";
+} from "../../../../support/handwrittenConfigs.ts";
+import { ipv4StackOnExistingHosts, type RawStack, specOf } from "../../../../support/specs.ts";
+import { splitConfigLines } from "../../../../../core/base/configLine.ts";
 
 const HAPROXY = "/etc/haproxy/haproxy.cfg";
 const WEB = { http: 80, https: 443, certificate: "www", servers: "app", healthCheck: "/up" };

@@ -4,7 +4,7 @@ import {
   formatImageReference,
   looksLikeImageReference,
   parseImageReference,
-} from "../../../../../../core/tiers/app/container/imageReference";
+} from "../../../../../../core/tiers/app/container/imageReference.ts";
 
 const DIGEST = `sha256:${"a".repeat(64)}`;
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { validate } from "../../../../../../core/config/validate";
-import { createPlan } from "../../../../../../core/plan/plan";
-import { dualStack, specOf } from "../../../../../support/specs";
-import { stateOf } from "../../../../../support/state";
-import { parseDeployedState } from "../../../../../../core/state/parseState";
+import { validate } from "../../../../../../core/config/validate.ts";
+import { createPlan } from "../../../../../../core/plan/plan.ts";
+import { dualStack, specOf } from "../../../../../support/specs.ts";
+import { stateOf } from "../../../../../support/state.ts";
+import { parseDeployedState } from "../../../../../../core/state/parseState.ts";
 
 const SERVER = "app-dc1-1";
 const stackWith = (phpSettings?: object) =>

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { validate } from "../../../../../../core/config/validate";
-import { createPlan } from "../../../../../../core/plan/plan";
+import { validate } from "../../../../../../core/config/validate.ts";
+import { createPlan } from "../../../../../../core/plan/plan.ts";
 import {
   renderEnvironmentFiles,
   renderEnvironmentVariables,
-} from "../../../../../../core/tiers/app/render/environment";
-import { fc } from "../../../../../support/randomCases";
-import { dualStack, specOf } from "../../../../../support/specs";
+} from "../../../../../../core/tiers/app/render/environment.ts";
+import { fc } from "../../../../../support/randomCases.ts";
+import { dualStack, specOf } from "../../../../../support/specs.ts";
 
 const app = (keys: object): Record<string, unknown> => dualStack({ appServers: { app: keys } });
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createPlan } from "../../../../../../core/plan/plan";
-import { renderSharedFolderFiles } from "../../../../../../core/tiers/app/render/sharedFolders";
-import { renderRuntimeFiles } from "../../../../../../core/tiers/app/runtimes";
-import { dualStack, specOf } from "../../../../../support/specs";
+import { createPlan } from "../../../../../../core/plan/plan.ts";
+import { renderSharedFolderFiles } from "../../../../../../core/tiers/app/render/sharedFolders.ts";
+import { renderRuntimeFiles } from "../../../../../../core/tiers/app/runtimes.ts";
+import { dualStack, specOf } from "../../../../../support/specs.ts";
 
 const APP = createPlan(specOf(dualStack())).appServers[0]!;
 const OWN = { storage: { vip: "192.0.2.9" } };

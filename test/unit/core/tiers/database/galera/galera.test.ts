@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { readNodeFiles } from "../../../../../../core/scripts/readNodeFiles";
-import { galera } from "../../../../../../core/tiers/database/galera/galera";
+import { readNodeFiles } from "../../../../../../core/push/readNodeFiles.ts";
+import { galera } from "../../../../../../core/tiers/database/galera/galera.ts";
 
 const { scripts } = readNodeFiles();
 const SHELL = /^GALERA_SYNCED=.*\n.*/m.exec(scripts["galera-history.sh"]!)![0];

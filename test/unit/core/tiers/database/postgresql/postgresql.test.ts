@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { computeClusterChange } from "../../../../../../core/diff/change";
-import { renderConfigTextByServer } from "../../../../../../core/diff/files";
-import { summarizeDiff } from "../../../../../../core/diff/summarizeDiff";
-import { ROOT } from "../../../../../../clients/lab/paths";
-import { validateAndPlan } from "../../../../../../core/plan/load";
-import { createPlan } from "../../../../../../core/plan/plan";
-import { renderRoleSecretFiles } from "../../../../../../core/render/files";
-import { databaseCredentialsOf } from "../../../../../../core/tiers/database/engines";
-import { postgresql } from "../../../../../../core/tiers/database/postgresql/postgresql";
-import { findChangeProblems, ACCEPTED_QUORUM_RISK } from "../../../../../support/changes";
-import { scaledRunCount, fc } from "../../../../../support/randomCases";
-import { SAMPLES } from "../../../../../support/samples";
-import { dualStack, type RawStack, specOf } from "../../../../../support/specs";
-import { stateOf } from "../../../../../support/state";
-import { changedFiles, fileInBundle } from "../../../../../../core/render/bundle";
-import { parseDeployedState } from "../../../../../../core/state/parseState";
+import { computeClusterChange } from "../../../../../../core/diff/change.ts";
+import { renderConfigTextByServer } from "../../../../../../core/diff/files.ts";
+import { summarizeDiff } from "../../../../../../core/diff/summarizeDiff.ts";
+import { ROOT } from "../../../../../../clients/lab/paths.ts";
+import { validateAndPlan } from "../../../../../../core/plan/load.ts";
+import { createPlan } from "../../../../../../core/plan/plan.ts";
+import { renderRoleSecretFiles } from "../../../../../../core/push/render/serverFiles.ts";
+import { databaseCredentialsOf } from "../../../../../../core/tiers/database/engines.ts";
+import { postgresql } from "../../../../../../core/tiers/database/postgresql/postgresql.ts";
+import { findChangeProblems, ACCEPTED_QUORUM_RISK } from "../../../../../support/changes.ts";
+import { scaledRunCount, fc } from "../../../../../support/randomCases.ts";
+import { SAMPLES } from "../../../../../support/samples.ts";
+import { dualStack, type RawStack, specOf } from "../../../../../support/specs.ts";
+import { stateOf } from "../../../../../support/state.ts";
+import { changedFiles, fileInBundle } from "../../../../../../core/push/render/bundle.ts";
+import { parseDeployedState } from "../../../../../../core/state/parseState.ts";
 
 const stack = (keys: object = {}, rest: RawStack = {}): RawStack =>
   dualStack({ database: { engine: "postgresql", ...keys }, ...rest });
@@ -93,7 +93,7 @@ describe("PostgreSQL", () => {
 
   test("applications receive the same login name that the database servers derive from the password", () => {
     const planned = createPlan(specOf(stack()));
-    const ofMachine = `pg_fact() { echo app; }; . core/tiers/database/postgresql/node/postgresql-account.sh; pg_login "$1"`;
+    const ofMachine = `pg_fact() { echo app; }; . core/tiers/database/postgresql/server/postgresql-account.sh; pg_login "$1"`;
     const logins = ["One1", "Other2"].map((database) => {
       const { user } = databaseCredentialsOf(planned.database!, database);
       assert.equal(

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { validate } from "../../../../../../core/config/validate";
-import { createPlan } from "../../../../../../core/plan/plan";
-import { renderServerFiles } from "../../../../../../core/render/files";
-import { renderServerSecrets } from "../../../../../../core/render/secrets";
-import { DerivedSecrets } from "../../../../../../core/secrets/derive";
-import { DATABASE_ENGINES } from "../../../../../../core/tiers/database/engines";
-import { SAMPLES } from "../../../../../support/samples";
-import { dualStack, type RawStack, stackWithExistingAppHosts } from "../../../../../support/specs";
+import { validate } from "../../../../../../core/config/validate.ts";
+import { createPlan } from "../../../../../../core/plan/plan.ts";
+import { renderServerFiles } from "../../../../../../core/push/render/serverFiles.ts";
+import { renderServerSecrets } from "../../../../../../core/push/render/secrets.ts";
+import { DerivedSecrets } from "../../../../../../core/secrets/derive.ts";
+import { DATABASE_ENGINES } from "../../../../../../core/tiers/database/engines.ts";
+import { SAMPLES } from "../../../../../support/samples.ts";
+import { dualStack, type RawStack, stackWithExistingAppHosts } from "../../../../../support/specs.ts";
 
 const GROUPS = {
   app: {},

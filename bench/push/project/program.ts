@@ -1,4 +1,0 @@
-import "./transform";
-import program from "../../../index";
-
-export = program;

@@ -1,0 +1,61 @@
+import { STALE_BUILD_WARNING, stripRebuildSuffix } from "../../core/tiers/app/runningRelease.ts";
+import type { GroupConnection } from "./connectToGroup.ts";
+import { type DeploySession, DeployStepError, withDeploySessions } from "./deploySession.ts";
+import { EXPORT_HINT } from "./deployTarget.ts";
+import type { LocalRelease } from "./readLocalRelease.ts";
+import { printStep, rollOutRelease, runOnAll } from "./rollOutRelease.ts";
+import { isReleaseUploaded, uploadRelease } from "./uploadRelease.ts";
+
+/**
+ * Uploads a release to all connected servers, and rolls it out.
+ *
+ * @param force whether to restart even the last healthy server
+ * @returns the release's name
+ */
+export async function deployRelease(connection: GroupConnection, local: LocalRelease, force: boolean): Promise<string> {
+  const { servers, settings, unlistedAddresses, rotation } = connection;
+  const { group, hasMigration, addresses } = settings;
+  if (unlistedAddresses.length > 0)
+    throw new Error(
+      `Nothing was deployed, because the target file lacks these servers of group ${group}: ${unlistedAddresses.join(", ")}. ${EXPORT_HINT}`,
+    );
+  return withDeploySessions(servers, async (sessions) => {
+    await refuseNewPrivateFiles(sessions, local);
+    const running = sessions.map((session) => session.running);
+    // The same files must not bring back the build that a rebuild has replaced.
+    const names = (await installOnAll(sessions, group, local)).map(
+      (name) => running.find((each) => each !== name && stripRebuildSuffix(each) === name) ?? name,
+    );
+    const releases = new Map(sessions.map((session, index) => [session, names[index]!]));
+    const { commit } = local;
+    await rollOutRelease({ releases, commit, migrates: hasMigration, hasPeers: addresses.length > 1, force }, rotation);
+    if (sessions.some(({ hasStaleBuild }, index) => hasStaleBuild && running[index] === names[index]))
+      console.error(STALE_BUILD_WARNING);
+    return names[0]!;
+  });
+}
+
+/** Repeating the deployment of the running release publishes nothing new, so it gets only a warning. */
+async function refuseNewPrivateFiles(sessions: DeploySession[], local: LocalRelease): Promise<void> {
+  if (local.refusal === undefined) return;
+  const server = sessions.find(({ running, installed }) => running === installed[0]);
+  if (!server || !(await isReleaseUploaded(server, local))) throw new Error(`Nothing was deployed: ${local.refusal}`);
+  console.error(`warning: ${local.refusal}`);
+}
+
+/** Returns the release's name on each server. */
+async function installOnAll(sessions: DeploySession[], group: string, local: LocalRelease): Promise<string[]> {
+  const names = await runOnAll(sessions, async (session) => {
+    const started = performance.now();
+    const summary = await uploadRelease(session, local);
+    const name = (await session.run(`install ${group}`)).split("\n").at(-1)!;
+    printStep(session.name, summary, started);
+    return name;
+  });
+  // The name covers the build script, which differs on servers that an interrupted upgrade has not reached.
+  const isUpgraded = sessions.map(({ platform }) => platform !== undefined);
+  if (names.every((name, index) => name === names[isUpgraded.indexOf(isUpgraded[index]!)])) return names;
+  throw new DeployStepError(
+    "The servers received different releases. Either files changed during the upload, or a `pulumi up` has changed the build settings on only some servers.",
+  );
+}

@@ -1,0 +1,49 @@
+import type { PowerControl } from "./cloud.ts";
+import type { Fault, FaultContext, RevertFault } from "./fault.ts";
+
+/** Faults of a whole server, which require the cloud API. */
+export const powerFaults: Fault[] = [
+  definePowerFault(
+    "power-off",
+    "the active load balancer loses power",
+    (cloud, machine) => cloud.powerOff(machine),
+    (cloud, machine) => cloud.powerOn(machine),
+  ),
+  definePowerFault(
+    "frozen",
+    "the active load balancer is paused by the hypervisor and later resumed",
+    (cloud, machine) => cloud.freeze(machine),
+    (cloud, machine) => cloud.thaw(machine),
+  ),
+];
+
+function definePowerFault(
+  name: string,
+  description: string,
+  inject: (cloud: PowerControl, machine: string) => Promise<void>,
+  revert: (cloud: PowerControl, machine: string) => Promise<void>,
+): Fault {
+  return {
+    name,
+    description,
+    kind: "crash",
+    needs: "cloud",
+    listAffectedServers: ({ activeBalancer: active }) => [active],
+    async inject({ cloud, activeBalancer: active }: FaultContext): Promise<RevertFault> {
+      if (!cloud) throw new Error(`the fault ${name} requires access to the cloud API that manages ${active}`);
+      const startedAt = Date.now();
+      let revertedAt: number | undefined;
+      const heal: RevertFault = async () => {
+        if (revertedAt === undefined) await revert(cloud, active);
+        return { startedAt, healed: (revertedAt ??= Date.now()) };
+      };
+      try {
+        await inject(cloud, active);
+      } catch (error) {
+        await heal().catch(() => undefined);
+        throw error;
+      }
+      return heal;
+    },
+  };
+}

@@ -1,0 +1,61 @@
+import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { readDeployedCluster } from "../../clients/pulumi/deployed.ts";
+import { SshPool } from "../../clients/ssh/sshPool.ts";
+import { formatColumns } from "../../core/base/columns.ts";
+import { type HistoryEntry, mergeHistory, READ_HISTORY_COMMAND } from "./mergeHistory.ts";
+import {
+  addStackOptions,
+  createMinimumNumberParser,
+  jsonOption,
+  openSelectedStack,
+  type StackSelection,
+} from "../shared/options.ts";
+import { notDeployedMessage, printAndReturnExitCode } from "../runCommand.ts";
+import type { Subcommand } from "../subcommand.ts";
+
+export const subcommand: Subcommand<StackSelection & { limit: number; json?: boolean }> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        "List who ran `pulumi up`, `deploy`, `exec` and the other commands that change the cluster, oldest first. The records are read from the servers.",
+      )
+      .option("-n, --limit <number>", "how many of the latest operations to list", createMinimumNumberParser(1), 30)
+      .addOption(jsonOption("the list")),
+  exitCodes: {
+    0: "success",
+    1: "some servers are unreachable; the records of the others are shown",
+    2: "invalid usage, or the stack could not be read",
+  },
+  errorExitCode: 2,
+  run: async (options) => {
+    const stack = await openSelectedStack(options);
+    const { name } = stack.options;
+    const { sshServers = [] } = await readDeployedCluster(stack);
+    if (sshServers.length === 0) throw new Error(notDeployedMessage(name));
+    const pool = new SshPool(sshServers);
+    const { outputs, errors } = await awaitUnlessInterrupted(pool.runOnAll(READ_HISTORY_COMMAND));
+    pool.close();
+    const operations = mergeHistory(outputs).slice(-options.limit);
+    console.log(
+      options.json
+        ? JSON.stringify({ version: 1, stack: name, operations, errors }, undefined, 2)
+        : formatHistory(operations),
+    );
+    if (errors.length === 0) return 0;
+    return printAndReturnExitCode(
+      `The list may be incomplete, because these servers could not be read:\n${errors.join("\n")}\nRun: ha-cluster verify --stack ${name}`,
+      1,
+    );
+  },
+};
+
+function formatHistory(operations: readonly HistoryEntry[]): string {
+  const rows = operations.map(({ startedAt, who, command, details, result, servers }) => [
+    startedAt.slice(0, 19).replace("T", " "),
+    who,
+    `${command} ${details}`.trim(),
+    result ?? "",
+    servers.length > 3 ? `${servers.length} servers` : servers.join(", "),
+  ]);
+  return formatColumns([["TIME (UTC)", "WHO", "OPERATION", "RESULT", "SERVERS"], ...rows]).join("\n");
+}

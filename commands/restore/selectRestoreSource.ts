@@ -1,0 +1,113 @@
+import { sortUnique } from "../../core/base/sortUnique.ts";
+import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
+import { findLatestData, requireOnlyDataSet } from "./findLatestData.ts";
+import {
+  type BackupSnapshot,
+  fetchSnapshotsJson,
+  findBackupById,
+  formatUtc,
+  getBackupStoreName,
+  listBackups,
+  parseBackups,
+} from "../backup/list.ts";
+import { type BackupNodes, runBackupCommand, scopeNodesToDatabase } from "../backup/nodes.ts";
+import {
+  createPointInTimeBackup,
+  getRecoveryTime,
+  parseLogChains,
+  type RecoveryTarget,
+  requireLogChainForTime,
+  type TransactionLogChain,
+  uploadLatestLogs,
+} from "../backup/pointInTime.ts";
+import { extractDatabaseDump, type PhysicalRestoreSource } from "./restorePhysical.ts";
+
+/** The options of `ha-cluster restore` that select the data. At least one of `from` and `time` is set. */
+export interface RestoreSelection {
+  from?: string;
+  /** The value of `--at`. */
+  time?: RecoveryTarget | undefined;
+  database?: string;
+  allDatabases?: boolean;
+  asCopy?: boolean;
+}
+
+/** The options do not apply to the kind of backup that they select. */
+export class RestoreSelectionError extends Error {}
+
+type RestoreSource = BackupSnapshot & PhysicalRestoreSource;
+
+/**
+ * Returns the backup to restore. A single database can only be restored from a dump, so this first creates that dump if
+ * the data is in a physical backup or in the transaction log.
+ */
+export async function selectRestoreSource(
+  nodes: BackupNodes,
+  engine: string,
+  { from, time, database, allDatabases = false, asCopy = false }: RestoreSelection,
+  log: (text: string) => void,
+): Promise<RestoreSource> {
+  if (time === "latest") await uploadLatestLogs(nodes, log);
+  const json = await fetchSnapshotsJson(nodes);
+  const [backups, chains] = [parseBackups(json), parseLogChains(json)];
+  const named = from === undefined ? undefined : findBackupById(from, backups, engine);
+  const isDumpNamed = named !== undefined && !named.isPhysical;
+  const isStoreNamed = named !== undefined && getBackupStoreName(named) !== undefined;
+  if (isDumpNamed && database !== undefined && (time === undefined || isStoreNamed))
+    throw new RestoreSelectionError(
+      `--database cannot be used with --from ${named.id}, because that backup belongs to one database`,
+    );
+  const needsDump = (isDumpNamed && !allDatabases) || asCopy || database !== undefined;
+  const databaseName = database ?? named?.database ?? APP_DATABASE_NAME;
+  const scoped = scopeNodesToDatabase(databaseName, nodes);
+  const findNewBackup = async (id: string) => findBackupById(id, await listBackups(nodes), engine);
+  const checkScope = async (isPhysical = false): Promise<void> => {
+    if (allDatabases && !isPhysical)
+      throw new RestoreSelectionError(
+        "--all-databases needs a physical backup, but this data is backed up as dumps. Restore one database at a time",
+      );
+    if (isPhysical && !needsDump && !allDatabases) await requireSingleDatabase(nodes);
+  };
+  const useBackup = async (backup: BackupSnapshot): Promise<RestoreSource> => {
+    await checkScope(backup.isPhysical);
+    return backup.isPhysical && needsDump ? findNewBackup(await extractDatabaseDump(scoped, backup, log)) : backup;
+  };
+  const useLog = async (chain: TransactionLogChain, target: RecoveryTarget): Promise<RestoreSource> => {
+    await checkScope(chain.isPhysical);
+    if (needsDump || !chain.isPhysical) return findNewBackup(await createPointInTimeBackup(scoped, target, chain, log));
+    const recoveredAt = new Date(getRecoveryTime(chain, target) * 1000);
+    return { ...(await findNewBackup(chain.base)), time: recoveredAt, replay: { chain, time: target } };
+  };
+
+  if (time === undefined) {
+    const source = await useBackup(named!);
+    const latest = findLatestData(backups, chains, named!, databaseName);
+    if (latest?.chain && latest.time > named!.time)
+      log(
+        `The transaction log reaches further than this backup, to ${formatUtc(latest.time)}. To restore the later writes too, add: --at latest`,
+      );
+    return source;
+  }
+  if (time === "latest") {
+    const dataSet = named ?? requireOnlyDataSet(json);
+    const latest = findLatestData(backups, chains, dataSet, databaseName);
+    if (!latest)
+      throw new Error(
+        `Cluster ${dataSet.cluster} has no scheduled or manual backup of ${databaseName}. Choose an ID from \`ha-cluster backup list\`, and leave out --at.`,
+      );
+    return latest.chain ? useLog(latest.chain, time) : useBackup(findBackupById(latest.backup.id, backups, engine));
+  }
+  if (isStoreNamed)
+    throw new Error(`${named.engine} does not support point-in-time recovery. Use --from without --at.`);
+  return useLog(await requireLogChainForTime(nodes, time, named?.data, log), time);
+}
+
+/** Refuses to rewind databases that the operator may not have in mind. Every node is asked, because some may be down. */
+async function requireSingleDatabase({ reachable }: BackupNodes): Promise<void> {
+  const outputs = await Promise.all(reachable.map((node) => runBackupCommand(node, "physical databases all")));
+  const names = sortUnique(outputs.join(" ").match(/\S+/g) ?? []);
+  if (names.length > 1)
+    throw new RestoreSelectionError(
+      `a physical restore rewinds every database, and this cluster has several: ${names.join(", ")}. Choose one with --database NAME, or add --all-databases`,
+    );
+}

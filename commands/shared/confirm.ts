@@ -1,0 +1,36 @@
+import { createInterface } from "node:readline/promises";
+import { interruptSignal } from "../../clients/interruption.ts";
+
+export const CANCELLED_MESSAGE = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
+
+/** Asks the user for confirmation. Closed input counts as "no". */
+export async function confirm(input?: NodeJS.ReadableStream, output?: NodeJS.WritableStream): Promise<boolean> {
+  return /^y(es)?$/i.test(await ask("Continue? [y/N] ", input, output));
+}
+
+/**
+ * Asks the user a question. Closed input gives an empty answer; readline's `question` alone would wait forever.
+ *
+ * @throws if the process receives a signal
+ */
+export async function ask(
+  question: string,
+  input: NodeJS.ReadableStream = process.stdin,
+  output: NodeJS.WritableStream = process.stdout,
+): Promise<string> {
+  interruptSignal.throwIfAborted();
+  const terminal = createInterface({ input, output });
+  // While readline is active, the terminal delivers Ctrl-C as a character instead of a signal.
+  terminal.on("SIGINT", () => process.kill(process.pid, "SIGINT"));
+  const close = (): void => terminal.close();
+  interruptSignal.addEventListener("abort", close);
+  const closed = new Promise<string>((resolve) => terminal.once("close", () => resolve("")));
+  try {
+    const answer = await Promise.race([terminal.question(question), closed]);
+    interruptSignal.throwIfAborted();
+    return answer.trim();
+  } finally {
+    interruptSignal.removeEventListener("abort", close);
+    terminal.close();
+  }
+}

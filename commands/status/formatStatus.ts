@@ -1,0 +1,116 @@
+import { describeLockHolder } from "../../clients/lock/lockHolder.ts";
+import { formatColumns } from "../../core/base/columns.ts";
+import { formatUtcMinute } from "../../core/base/formatUtcMinute.ts";
+import type { StatusSection } from "./page/renderStatusPage.ts";
+import {
+  type BackendStatus,
+  type BackupStatus,
+  type ClusterStatus,
+  isBackendServerUp,
+  type StorageStatus,
+} from "./status.ts";
+import { formatAlerts } from "../alerts/formatAlerts.ts";
+import { describeRecoveryGap } from "../backup/recoveryGaps.ts";
+
+/** Formats the output of `ha-cluster status`. */
+export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {
+  const problems = status.servers.flatMap((server) => server.problems.map((text) => [server.name, text]));
+  const sections = [...formatStatusSection("Server problems", problems), ...listStatusSections(status, now)];
+  return [
+    `Stack ${stackName}`,
+    ...(status.operation ? [`Locked by ${describeLockHolder(status.operation)}`] : []),
+    ...(status.alerts ? [formatAlerts(status.alerts)] : []),
+    ...sections.map(({ title, rows, notes = [] }) =>
+      [title, ...(rows.length === 0 ? [] : formatColumns(rows)), ...notes].join("\n  "),
+    ),
+    ...(status.unreachable.length === 0 ? [] : [`For causes and fixes, run: ha-cluster verify --stack ${stackName}`]),
+  ].join("\n\n");
+}
+
+/** Lists the sections that the text and the HTML page have in common. */
+export function listStatusSections(status: ClusterStatus, now: Date): StatusSection[] {
+  const { vips, reportedBy, backends, databases, certificates, backups, unreachable } = status;
+  const isComplete = unreachable.length === 0;
+  const noHolder = isComplete ? "NO HOLDER" : "no reachable holder";
+  const sections = [
+    formatStatusSection(
+      "VIPs",
+      vips.map(({ address, floatingIp, holders }) => [
+        floatingIp === undefined ? address : `${floatingIp} (${address})`,
+        holders.length > 1 ? `CONFLICT: ${holders.join(", ")}` : (holders[0] ?? noHolder),
+      ]),
+    ),
+    reportedBy === null
+      ? ["Backends: unknown, because HAProxy could not be queried on any load balancer"]
+      : formatStatusSection(`Backends (reported by ${reportedBy})`, backends.map(formatBackendRow)),
+    formatStatusSection(
+      "Workers",
+      (status.workers ?? []).map(({ group, name, singleton, servers }) => [
+        group,
+        name,
+        `${singleton && servers.length > 1 ? "CONFLICT: " : ""}${servers.join(", ") || "NOT RUNNING"}`,
+      ]),
+    ),
+    formatStatusSection(
+      "Databases",
+      databases.map(({ server, role, state }) => [server, role, state]),
+    ),
+    status.storage ? formatStorageSection(status.storage) : [],
+    formatStatusSection(
+      "Certificates",
+      certificates.flatMap(({ name, expires, daysLeft, problems = [] }) => [
+        [name, daysLeft < 0 ? `EXPIRED on ${expires}` : `expires on ${expires}, in ${daysLeft} days`],
+        ...problems.map((text) => [name, `PROBLEM: ${text}`]),
+      ]),
+    ),
+    backups.length === 0
+      ? [`Last backup: ${isComplete ? "backups are not configured" : "none reported by the reachable servers"}`]
+      : formatStatusSection(
+          "Last backup",
+          backups.map((backup) => [backup.name, describeBackup(backup, now)]),
+        ),
+    formatStatusSection(
+      "Gaps in point-in-time recovery",
+      backups.flatMap(({ name, recoveryGaps = [] }) => recoveryGaps.map((gap) => [name, describeRecoveryGap(gap)])),
+    ),
+    formatStatusSection(
+      "Last successful test restore",
+      backups.flatMap(({ name, testedAt }) =>
+        testedAt === undefined ? [] : [[name, testedAt === null ? "none yet" : formatPastTime(testedAt, now)]],
+      ),
+    ),
+    formatStatusSection(
+      "Unreachable servers",
+      unreachable.map(({ server, reason }) => [server, reason]),
+    ),
+  ];
+  return sections.flat().map((section) => (typeof section === "string" ? { title: section, rows: [] } : section));
+}
+
+function formatStatusSection(title: string, rows: string[][]): StatusSection[] {
+  return rows.length === 0 ? [] : [{ title, rows }];
+}
+
+function formatStorageSection({ vip, servers, totalBytes, freeBytes, problems }: StorageStatus): StatusSection {
+  const toGiB = (bytes: number): string => (bytes / 2 ** 30).toFixed(1);
+  const space = totalBytes === null ? "" : `, ${toGiB(freeBytes!)} of ${toGiB(totalBytes)} GiB free`;
+  const rows = servers.map(({ server, role, state }) => [server, role, state]);
+  return { title: `Storage (${vip}${space})`, rows, notes: problems.map((text) => `PROBLEM: ${text}`) };
+}
+
+function formatBackendRow({ name, singleWriter, servers }: BackendStatus): string[] {
+  const up = servers.filter(isBackendServerUp);
+  if (singleWriter) return [name, "writer", up.map((server) => server.name).join(", ") || "NONE"];
+  const others = servers.filter((server) => !up.includes(server)).map((server) => `${server.name} ${server.status}`);
+  return [name, `${up.length}/${servers.length} up`, others.join(", ")];
+}
+
+function describeBackup({ takenAt, error }: BackupStatus, now: Date): string {
+  if (takenAt === null) return error === undefined ? "none yet" : `unknown: ${error}`;
+  return formatPastTime(takenAt, now);
+}
+
+function formatPastTime(time: string, now: Date): string {
+  const hours = (now.getTime() - Date.parse(time)) / 3_600_000;
+  return `${formatUtcMinute(time)}, ${hours.toFixed(1)} hours ago`;
+}

@@ -1,0 +1,72 @@
+import type { X509Certificate } from "node:crypto";
+import { parseCertificates } from "../../../core/tiers/balancer/plan/lint/chain.ts";
+import type { Finding } from "../finding.ts";
+import type { DeployedCluster } from "../../../clients/pulumi/deployed.ts";
+import { type UrlProbeResult, lacksLocalRoute } from "../gather/endpoints.ts";
+import { listCertificateFiles } from "./certificates.ts";
+import { ServerFiles } from "../../../core/state/ServerFiles.ts";
+
+/** Checks that every URL responds and serves the deployed certificate. */
+export function checkUrlResponses(answers: readonly UrlProbeResult[], cluster: DeployedCluster): Finding[] {
+  return answers.flatMap((answer) => checkUrlResponse(answer, cluster));
+}
+
+function checkUrlResponse(answer: UrlProbeResult, cluster: DeployedCluster): Finding[] {
+  const { url, status, error, fingerprint, from } = answer;
+  const base = { check: "outside", where: url, what: "answer" } as const;
+  const origin = from === undefined ? "" : `, requested from ${from}`;
+  if (error !== undefined) {
+    const isLocalProblem = lacksLocalRoute(answer);
+    return [
+      {
+        ...base,
+        severity: isLocalProblem ? "unknown" : "drift",
+        expected: "a response",
+        found: isLocalProblem ? `this machine can't reach the address (${error})` : `${error}${origin}`,
+        hint: isLocalProblem
+          ? "run ha-cluster verify on a machine that can reach this address"
+          : "fix the load balancer and cloud findings first",
+      },
+    ];
+  }
+  if (status === undefined || status >= 500) {
+    return [
+      {
+        ...base,
+        severity: "drift",
+        expected: "an HTTP status below 500",
+        found: `${status ?? "nothing"}${origin}`,
+        hint: "check the backend servers",
+      },
+    ];
+  }
+  const certificate = findCertificateForUrl(url, cluster);
+  if (certificate === undefined || certificate.fingerprint256 === fingerprint) return [];
+  return [
+    {
+      ...base,
+      what: "certificate",
+      severity: "drift",
+      expected: `SHA-256 ${certificate.fingerprint256.slice(0, 23)}…`,
+      found: fingerprint === undefined ? "none" : `SHA-256 ${fingerprint.slice(0, 23)}…`,
+      hint: "fix the load balancer findings first",
+    },
+  ];
+}
+
+/** Returns the certificate that the deployed haproxy.cfg assigns to the URL's address and port. */
+export function findCertificateForUrl(
+  url: string,
+  { machines, floatingIps = {} }: DeployedCluster,
+): X509Certificate | undefined {
+  if (!url.startsWith("https:")) return undefined;
+  const { hostname, port } = new URL(url);
+  const privateAddress = Object.keys(floatingIps).find((address) => floatingIps[address] === hostname);
+  const bind = `${privateAddress ?? hostname.replace(/^\[|\]$/g, "")}:${port || "443"}`;
+  for (const { files } of machines) {
+    const path = new ServerFiles(files).tlsListeners.find(({ endpoint }) => endpoint === bind)?.certificates[0];
+    const file = listCertificateFiles(machines).find((each) => each.path === path);
+    if (file) return parseCertificates(file.text)[0];
+  }
+  return undefined;
+}

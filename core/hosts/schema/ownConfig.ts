@@ -1,0 +1,38 @@
+import { z } from "zod";
+import { docs, fieldDescriptions, portSchema, secret, text } from "../../base/fields.ts";
+
+export const ownConfigSchema = z
+  .strictObject({
+    folder: text("the folder with your HAProxy and keepalived files", "load-balancers").register(docs, {
+      description:
+        "The folder with [your own haproxy.cfg and keepalived.conf](own-config.md), relative to the stack file",
+      default: "none: ha-cluster generates both files",
+      limits: "only with existing hosts",
+    }),
+    secrets: z
+      .record(z.string(), secret("a password or key (a secret)", "{ secure: … }"))
+      .register(fieldDescriptions, {
+        what: "a map of secrets by name",
+        example: "{ stats: { secure: … } }",
+        hidden: true,
+      })
+      .default({})
+      .register(docs, {
+        description: "The text that replaces `<secret:NAME>` in your files, without quoting or escaping; **secret**",
+        limits: "names have letters, digits, hyphens and underscores",
+      }),
+    ipv6Ports: z
+      .array(portSchema(443))
+      .register(fieldDescriptions, { what: "a list of ports", example: "[80, 443]" })
+      .optional()
+      .register(docs, {
+        description: "A list of the ports that HAProxy opens on the IPv6 VIPs. Give the first port of a port range",
+        default: "every port that is open on the IPv4 VIP",
+      }),
+  })
+  .register(fieldDescriptions, {
+    what: "a map with the folder of your own configuration files",
+    example: "{ folder: load-balancers }",
+    hidden: true,
+  })
+  .optional();

@@ -1,0 +1,36 @@
+import { z } from "zod";
+import { docs, fieldDescriptions, patternStringSchema } from "../../../base/fields.ts";
+
+export const acmeSchema = z
+  .strictObject({
+    domains: z
+      .array(
+        patternStringSchema(
+          /^([a-z0-9][a-z0-9-]{0,62}\.)+[a-z][a-z0-9-]{1,62}$/,
+          "a lowercase DNS name without a wildcard",
+          "www.example.com",
+        ),
+      )
+      .register(fieldDescriptions, { what: "a list of DNS names", example: "[www.example.com]" })
+      .register(docs, {
+        description: "The DNS names of a certificate that the load balancers [order and renew](acme.md)",
+        default: "**required** with `acme`",
+        limits: "1 to 100 names; no wildcards",
+      }),
+    email: patternStringSchema(/^\w[\w.+-]*@[\w-]+(\.[\w-]+)+$/, "an email address", "ops@example.com").register(docs, {
+      description: "The contact address with which the ACME account is created",
+      default: "**required** with `acme`",
+    }),
+    directory: patternStringSchema(
+      /^https:\/\/[a-z0-9][a-z0-9.-]*(:\d+)?\/[\w./~%-]*$/,
+      "the HTTPS URL of an ACME directory",
+      "https://acme-staging-v02.api.letsencrypt.org/directory",
+    )
+      .default("https://acme-v02.api.letsencrypt.org/directory")
+      .register(docs, { description: "The CA's ACME directory. Using it accepts the CA's terms of service" }),
+  })
+  .register(fieldDescriptions, {
+    what: "a map with `domains` and `email`",
+    example: "{ domains: [www.example.com], email: ops@example.com }",
+  })
+  .optional();

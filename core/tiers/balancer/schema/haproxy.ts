@@ -1,0 +1,270 @@
+import { z } from "zod";
+import {
+  booleanSchema,
+  docs,
+  fieldDescriptions,
+  multilineStringSchema,
+  patternStringSchema,
+  secret,
+  text,
+  wholeNumber,
+} from "../../../base/fields.ts";
+
+/* The keys that select HAProxy features; see docs/load-balancing.md. */
+
+function listOf<T extends z.ZodType>(item: T, what: string, example: string) {
+  const list = z.array(item);
+  fieldDescriptions.add(list, { what: `a list of ${what}`, example: `[${example}]` });
+  return list.optional();
+}
+
+function oneOf<const T extends string>(...values: [T, ...T[]]) {
+  const choice = z.enum(values);
+  fieldDescriptions.add(choice, { what: `one of ${values.join(", ")}`, example: values[0] });
+  return choice.optional();
+}
+
+const networkList = () => listOf(text("a network", "203.0.113.0/24"), "networks", "203.0.113.0/24");
+const lineList = (example: string) => listOf(text("a line of haproxy.cfg", example), "haproxy.cfg lines", example);
+const hostName = () => patternStringSchema(/^\w[\w-]*(\.[\w-]+)*$/, "a host name", "www.example.com");
+const urlPath = (example: string) => patternStringSchema(/^\/[\w.~/-]*$/, "a URL path", example);
+
+const passwordsByUser = () =>
+  z.record(z.string(), secret("a password", "{ secure: … }")).register(fieldDescriptions, {
+    what: "a map of passwords by user",
+    example: "{ ann: { secure: … } }",
+    hidden: true,
+  });
+
+const headerChanges = (direction: "request" | "response") =>
+  z
+    .strictObject({
+      set: z
+        .record(z.string(), text("a header value", "production"))
+        .register(fieldDescriptions, { what: "a map of header values by name", example: "{ X-Stage: production }" })
+        .optional()
+        .register(docs, { description: `The value of a ${direction} header to add or replace, as literal text` }),
+      remove: listOf(text("a header name", "X-Debug"), "header names", "X-Debug").register(docs, {
+        description: `A list of the ${direction} headers to remove`,
+      }),
+    })
+    .register(fieldDescriptions, { what: "a map with `set` or `remove`", example: "{ remove: [X-Debug] }" })
+    .optional();
+
+const redirect = z
+  .strictObject({
+    host: hostName().optional(),
+    path: urlPath("/old").optional(),
+    location: text("a URL", "https://www.example.com/new").optional(),
+    prefix: text("the start of a URL", "https://www.example.com").optional(),
+    code: z
+      .literal([301, 302, 303, 307, 308])
+      .register(fieldDescriptions, { what: "301, 302, 303, 307 or 308", example: "301" })
+      .optional(),
+  })
+  .register(fieldDescriptions, { what: "a redirect", example: "{ path: /old, location: /new }" });
+
+const UNMANAGED_ONLY = "only for a group with `addresses`";
+
+/** The keys of a service that configure its HAProxy backend. */
+export const backendOptionsSchema = z.object({
+  balance: oneOf("roundrobin", "leastconn", "source", "uri", "first").register(docs, {
+    description:
+      "The balancing algorithm. `source` keeps each client address [on one server](load-balancing.md#stickiness)",
+    default: "`roundrobin`; for TCP or with `maxConnectionsPerServer`, `leastconn`",
+    limits: "`roundrobin`, `leastconn`, `source`, `first` or, for HTTP, `uri`",
+  }),
+  weights: z
+    .record(z.string(), wholeNumber("a weight", 1, 256, 2))
+    .register(fieldDescriptions, { what: "a map of weights by server or datacenter", example: "{ dc1: 2 }" })
+    .optional()
+    .register(docs, {
+      description:
+        "The weight of a [server or of a datacenter's servers](load-balancing.md#weights-and-backup-servers)",
+      default: "`1`",
+      limits: "1 to 256",
+    }),
+  backupServers: listOf(text("a server or datacenter", "dc3"), "servers or datacenters", "dc3").register(docs, {
+    description: "A list of the servers or datacenters that receive traffic only while all other servers are down",
+  }),
+  cookie: patternStringSchema(/^[\w-]{1,64}$/, "a cookie name", "SERVERID")
+    .optional()
+    .register(docs, {
+      description: "The name of a cookie that keeps every browser [on one server](load-balancing.md#stickiness)",
+      default: "only visitors with a session get such a cookie",
+    }),
+  httpReuse: oneOf("never", "safe", "aggressive", "always").register(docs, {
+    description: "Which requests may [reuse a connection to a server](load-balancing.md#connection-reuse)",
+    default:
+      "`always`, but only between closely spaced requests; for a group with `addresses`, `jar` or `command`, `never`; with `grpc`, `safe`",
+    limits: "`never`, `safe`, `aggressive` or `always`",
+  }),
+  serverTls: z
+    .strictObject({
+      host: hostName().register(docs, {
+        description:
+          "Encrypts connections to the servers. This name is sent with SNI, and must be in their certificates",
+        default: "none: no TLS",
+        limits: UNMANAGED_ONLY,
+      }),
+      ca: multilineStringSchema("a CA certificate", "the certificate in PEM format").optional().register(docs, {
+        description: "The CA certificates (PEM) that the servers' certificates are verified against",
+        default: "the load balancer's `ca-certificates` package",
+      }),
+    })
+    .register(fieldDescriptions, { what: "a map with `host` and `ca`", example: "{ host: app.example.com }" })
+    .optional(),
+  sendProxy: oneOf("v1", "v2").register(docs, {
+    description: "The PROXY protocol version that reports the client's address to the servers",
+    limits: `\`v1\` or \`v2\`; ${UNMANAGED_ONLY}`,
+  }),
+  grpc: booleanSchema().optional().register(docs, {
+    description: "Whether to use HTTP/2 to the servers, as gRPC requires. The default health check is then `tcp`",
+    default: "`false`",
+    limits: UNMANAGED_ONLY,
+  }),
+  requestHeaders: headerChanges("request"),
+  responseHeaders: headerChanges("response"),
+  hsts: patternStringSchema(
+    /^max-age=\d+(; ?(includeSubDomains|preload))*$/i,
+    "a Strict-Transport-Security value",
+    "max-age=31536000; includeSubDomains",
+  )
+    .optional()
+    .register(docs, {
+      description: "The `Strict-Transport-Security` header of HTTPS responses, such as `max-age=31536000`",
+      limits: "needs `https`",
+    }),
+  redirects: listOf(redirect, "redirects", "{ path: /old, location: /new }").register(docs, {
+    description: "A list of [redirects](load-balancing.md#redirects). The first match applies",
+  }),
+  compression: booleanSchema().optional().register(docs, {
+    description: "Whether to compress HTML, CSS, JavaScript, JSON, XML, SVG and plain text responses with gzip",
+    default: "`false`",
+  }),
+  errorPages: z
+    .record(z.string(), multilineStringSchema("an HTML page", "the page's HTML"))
+    .register(fieldDescriptions, { what: "a map of HTML pages by status", example: '{ "503": <h1>Sorry</h1> }' })
+    .optional()
+    .register(docs, {
+      description:
+        "The HTML that replaces HAProxy's own page for a status. The application's responses are not replaced",
+      limits: "for 403, 429, 500, 502, 503 and 504; at most 14,000 bytes",
+    }),
+  maintenance: booleanSchema().optional().register(docs, {
+    description: "Whether every request gets the [503 page](load-balancing.md#error-and-maintenance-pages)",
+    default: "`false`",
+  }),
+  maintenanceAllow: networkList().register(docs, {
+    description: "A list of the networks that still reach the application during `maintenance`",
+  }),
+  allow: networkList().register(docs, {
+    description:
+      "A list of the only IPv4 and IPv6 networks that [may use the service](load-balancing.md#access-control)",
+    default: "all clients",
+  }),
+  deny: networkList().register(docs, { description: "A list of the networks that are refused, even if in `allow`" }),
+  basicAuth: passwordsByUser().optional().register(docs, {
+    description: "A user's password. If there are users, every request needs HTTP basic authentication",
+    limits: "a secret",
+  }),
+  rateLimit: z
+    .strictObject({
+      requests: wholeNumber("a number of requests", 1, 1_000_000, 100).register(docs, {
+        description: "The HTTP requests or TCP connections that one client may make in `period`",
+        default: "no limit",
+      }),
+      period: wholeNumber("a number of seconds", 1, 3600, 10)
+        .default(10)
+        .register(docs, { description: "The length of the rate limit's sliding window, in seconds" }),
+    })
+    .register(fieldDescriptions, { what: "a map with `requests` and `period`", example: "{ requests: 100 }" })
+    .optional(),
+  stats: z
+    .strictObject({
+      path: urlPath("/haproxy-stats")
+        .default("/haproxy-stats")
+        .register(docs, { description: "The path of HAProxy's read-only statistics page" }),
+      users: passwordsByUser().register(docs, {
+        description: "The password of a user who may see the statistics page",
+        default: "none: no statistics page",
+        limits: "a secret",
+      }),
+    })
+    .register(fieldDescriptions, {
+      what: "a map with `path` and `users`",
+      example: "{ users: { ann: { secure: … } } }",
+    })
+    .optional(),
+  extraLines: z
+    .strictObject({
+      backend: lineList("default-server slowstart 30s").register(docs, {
+        description: "A list of [raw lines](load-balancing.md#raw-lines) for the service's backend",
+      }),
+      frontend: lineList("option clitcpka").register(docs, {
+        description: "A list of raw lines for the frontend of a TCP service",
+      }),
+    })
+    .register(fieldDescriptions, { what: "a map of lines by section", example: "{ backend: [retries 5] }" })
+    .optional(),
+});
+
+export const haproxySchema = z
+  .strictObject({
+    maxHeaderSize: wholeNumber("a number of bytes", 8192, 65_536, 32_768).optional().register(docs, {
+      description:
+        "The total size of the headers of a request or response, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
+      default: "about 15,000 in HAProxy, and 8,190 in most runtimes",
+    }),
+    accessLogDays: wholeNumber("a number of days", 0, 365, 30).optional().register(docs, {
+      description: "How many days the load balancers keep the [access log](access-log.md). `0` turns it off",
+      default: "`14`; existing hosts log to their syslog",
+      limits: "on existing hosts, only `0`",
+    }),
+    normalizePaths: booleanSchema().default(true).register(docs, {
+      description: "Whether `paths` also match [other spellings of a path](load-balancing.md#path-normalization)",
+      limits: "no effect before HAProxy 2.2",
+    }),
+    acceptProxyFrom: networkList().register(docs, {
+      description:
+        "A list of the networks of upstream proxies that start every connection to a service with a PROXY protocol header. `clients.connections` does not apply to them",
+      limits: "must not cover all addresses",
+    }),
+    extraLines: z
+      .strictObject({
+        global: lineList("nbthread 2").register(docs, {
+          description: "A list of [raw lines](load-balancing.md#raw-lines) for the `global` section",
+        }),
+        defaults: lineList("option log-health-checks").register(docs, {
+          description: "A list of raw lines for the `defaults` section, which also applies to databases and stores",
+        }),
+        http: lineList("monitor-uri /ping").register(docs, {
+          description: "A list of raw lines for the frontend that all HTTP ports share",
+        }),
+        https: lineList("monitor-uri /ping").register(docs, {
+          description: "A list of raw lines for the frontend that all HTTPS ports share",
+        }),
+        sections: lineList("cache pages").register(docs, {
+          description: "A list of raw lines that form additional sections, such as `cache` or `userlist`",
+        }),
+      })
+      .register(fieldDescriptions, { what: "a map of lines by section", example: "{ global: [nbthread 2] }" })
+      .optional(),
+  })
+  .register(fieldDescriptions, { what: "a map of HAProxy settings", example: "{ maxHeaderSize: 32768 }" })
+  .prefault({});
+
+/** A service's backend keys. Passwords are stored separately, in the stack's secrets. */
+export type BackendOptions = Omit<z.infer<typeof backendOptionsSchema>, "basicAuth" | "stats"> & {
+  hasBasicAuth?: true;
+  statsPath?: string;
+};
+
+export type HaproxySettings = z.infer<typeof haproxySchema>;
+
+/** Whether a line of haproxy.cfg begins a new section. */
+export function isSectionHeader(line: string): boolean {
+  return /^\s*(global|defaults|frontend|backend|listen|userlist|peers|resolvers|mailers|cache|program|ring|http-errors|fcgi-app|log-forward|crt-store)(\s|$)/.test(
+    line,
+  );
+}

@@ -1,0 +1,197 @@
+import { z } from "zod";
+import {
+  docs,
+  fieldDescriptions,
+  patternStringSchema,
+  portSchema,
+  text,
+  wholeNumber,
+  booleanSchema,
+} from "../../../base/fields.ts";
+import { backendOptionsSchema } from "./haproxy.ts";
+
+const timeoutSecondsSchema = (example: number) => wholeNumber("a number of seconds", 1, 86_400, example);
+
+const healthCheck = z
+  .union([
+    text("the path of the health check", "/healthz"),
+    z.strictObject({
+      path: text("the path of the health check", "/healthz").optional().register(docs, {
+        description:
+          "The URL path of the health check. If a path is set, even `/healthz`, HTTP 401, 403 and 404 count as failures",
+        default: "`/healthz`",
+        limits: "starts with `/`",
+      }),
+      host: text("the Host header of the health check", "www.example.com").optional().register(docs, {
+        description:
+          "The `Host` header of the check. Some applications reject unknown host names, as Django does with `ALLOWED_HOSTS`",
+        default:
+          "the alphabetically first exact name in `hosts`; otherwise the first name in the certificate; otherwise the VIP's address",
+      }),
+      status: wholeNumber("an HTTP status code", 200, 599, 200).optional().register(docs, {
+        description: "The expected HTTP status",
+        default: "200 to 399; without `path`, also 401, 403 and 404",
+      }),
+      send: patternStringSchema(/^[^\0]{1,400}$/, "text of up to 400 characters", '"PING\\r\\n"')
+        .optional()
+        .register(docs, {
+          description: 'The text that a TCP health check sends, including any line ending: `"PING\\r\\n"`',
+          limits: "not with `path`, `host` or `status`",
+        }),
+      expect: patternStringSchema(/^[^\0]{1,400}$/, "text of up to 400 characters", "PONG")
+        .optional()
+        .register(docs, {
+          description: "The text that the response to a TCP health check must contain",
+          limits: "not with `path`, `host` or `status`",
+        }),
+      interval: wholeNumber("a number of seconds", 1, 30, 5).optional().register(docs, {
+        description: "Seconds from the end of one health check to the start of the next",
+        default: "`1`",
+      }),
+      timeout: wholeNumber("a number of seconds", 1, 30, 10).optional().register(docs, {
+        description: "Seconds to wait for the health check response, once connected",
+        default: "`4`",
+      }),
+      rise: wholeNumber("a number of checks", 1, 5, 3).optional().register(docs, {
+        description: "Consecutive successful checks that put a server back into rotation",
+        default: "`2`",
+      }),
+      fall: wholeNumber("a number of checks", 1, 5, 3).optional().register(docs, {
+        description: "Consecutive failed checks that take a server out of rotation",
+        default: "`2`",
+      }),
+    }),
+  ])
+  .register(fieldDescriptions, {
+    what: "the path of the health check, `tcp`, `none`, or a map with `path`, `host`, `status`, `send`, `expect`, `interval`, `timeout`, `rise` and `fall`",
+    example: "/healthz",
+  });
+
+export const servicesSchema = z
+  .record(
+    z.string(),
+    z
+      .strictObject({
+        vips: z
+          .union([text("the name of a VIP", "www"), z.array(text("the name of a VIP", "www"))])
+          .register(fieldDescriptions, { what: "a VIP name or a list of VIP names", example: "[www]" })
+          .optional()
+          .register(docs, {
+            description: "The name of a VIP to listen on, or a list of names",
+            default: "all VIPs",
+            limits: "defined in `vips`",
+          }),
+        http: portSchema(80).optional().register(docs, { description: "The HTTP port" }),
+        https: portSchema(443).optional().register(docs, {
+          description:
+            "The HTTPS port. The load balancer terminates TLS 1.2 or newer, with X25519 or P-256 key exchange, or on Debian 13 the post-quantum X25519MLKEM768",
+          limits: "needs `certificate`",
+        }),
+        tcp: portSchema(5672).optional().register(docs, {
+          description: "The port of a plain TCP service",
+          limits: "cannot be combined with keys that apply only to HTTP",
+        }),
+        sni: z
+          .array(text("the name of a host", "shop.example.com"))
+          .register(fieldDescriptions, { what: "a list of host names", example: "[shop.example.com]" })
+          .optional()
+          .register(docs, {
+            description:
+              "A list of the host names whose [TLS connections are passed through](load-balancing.md#tls-passthrough) to this service. `*.example.com` matches all subdomains",
+            default: "all connections that no other service matches",
+            limits: "needs `tcp`",
+          }),
+        certificate: text("the name of a certificate", "www")
+          .optional()
+          .register(docs, { description: "The name of the HTTPS certificate", limits: "defined in `certificates`" }),
+        servers: text("the name of a group under `appServers`", "app").optional().register(docs, {
+          description: "The name of the application server group that handles the service's requests",
+          default: "the only group; **required** if there are several",
+          limits: "defined in `appServers`",
+        }),
+        healthCheck: healthCheck.optional().register(docs, {
+          description:
+            "The [health check](deploy.md#health-checks) request, sent to each application server. A server that fails it is taken out of rotation. The value is a path, `tcp` (only connect), `none` (only for a group with `addresses`), or a map with the keys below",
+          default: "`/healthz`, where 401, 403 and 404 also count as healthy; for a TCP service, `tcp`",
+        }),
+        hosts: z
+          .array(text("the name of a host", "shop.example.com"))
+          .register(fieldDescriptions, { what: "a list of host names", example: "[shop.example.com]" })
+          .optional()
+          .register(docs, {
+            description: "A list of the host names to serve. `*.example.com` matches all subdomains",
+            default: "all names that no other service matches",
+          }),
+        paths: z
+          .array(text("a path", "/api"))
+          .register(fieldDescriptions, { what: "a list of paths", example: "[/api]" })
+          .optional()
+          .register(docs, {
+            description: "A list of the paths to serve, each including everything below it",
+            default: "all paths that no other service matches",
+            limits: "each starts with `/`",
+          }),
+        redirect: booleanSchema().optional().register(docs, {
+          description: "Whether HTTP requests are [redirected to the HTTPS port](load-balancing.md#redirect-to-https)",
+          default: "for the names in the certificate, unless it is self-signed",
+          limits: "needs `http` and `https`; always on with `basicAuth`",
+        }),
+        timeouts: z
+          .strictObject({
+            server: timeoutSecondsSchema(300).optional().register(docs, {
+              description:
+                "Seconds that the application may take to start its response, or pause within it. A client that has received no response by then gets a 504",
+              default: "`60`",
+            }),
+            tunnel: timeoutSecondsSchema(7200).optional().register(docs, {
+              description:
+                "Seconds that a WebSocket or plain TCP connection may be idle in both directions. A [handover](fail-over.md#planned-handover) closes such connections after ten minutes",
+              default: "`3600`",
+            }),
+            queue: timeoutSecondsSchema(120).optional().register(docs, {
+              description:
+                "Seconds that a request may wait for a free worker or connection slot before the client gets a 503. Services that share the workers of a group get the longest of their values",
+              default: "`30`",
+            }),
+          })
+          .register(fieldDescriptions, { what: "a map of timeouts in seconds", example: "{ server: 300 }" })
+          .optional(),
+        maxConnectionsPerServer: z
+          .union([wholeNumber("a number of connections", 1, 20_000, 200), z.literal("unlimited")])
+          .register(fieldDescriptions, {
+            what: "a number of connections from 1 to 20000, or `unlimited`",
+            example: "200",
+          })
+          .optional()
+          .register(docs, {
+            description:
+              "Concurrent connections from one load balancer to one server, including WebSockets (HAProxy's `maxconn`). Further requests wait on the load balancer, instead of in the server's own queue. See [long-lived connections](capacity.md#long-lived-connections)",
+            default: "no limit on the load balancer",
+            limits: "1 to 20000, or `unlimited`",
+          }),
+        maxUploadsPerClient: wholeNumber("a number of uploads", 1, 20_000, 16).optional().register(docs, {
+          description:
+            "Concurrent requests with a body over 8 kB from one client. Further uploads get a 429. See [slow uploads](security.md#slow-uploads)",
+          default: "no limit",
+          limits: "no effect before HAProxy 2.4",
+        }),
+        underscoresInHeaders: booleanSchema().optional().register(docs, {
+          description:
+            "Whether to forward [headers whose names contain underscores](#forwarding-headers), or any other character except letters, digits and hyphens",
+          default: "`false`",
+        }),
+        trustedProxies: z
+          .array(text("a network", "203.0.113.0/24"))
+          .register(fieldDescriptions, { what: "a list of networks", example: "[203.0.113.0/24]" })
+          .optional()
+          .register(docs, {
+            description:
+              "A list of the networks of a CDN or another upstream proxy whose [forwarding headers](#forwarding-headers) are trusted",
+            default: "`[]`",
+            limits: "must not cover all addresses",
+          }),
+        ...backendOptionsSchema.shape,
+      })
+      .register(fieldDescriptions, { what: "a map that describes the service", example: "{ http: 80, servers: app }" }),
+  )
+  .register(fieldDescriptions, { what: "a map of services by name", example: "{ web: { http: 80, servers: app } }" });

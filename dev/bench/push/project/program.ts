@@ -1,0 +1,4 @@
+import "./transform.ts";
+import program from "../../../../index.ts";
+
+export = program;

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { mergeHistory } from "../../../../commands/history/mergeHistory.ts";
+
+/** Takes each server's records, with times abbreviated to MM:SS. */
+function summarize(records: Record<string, string[]>): string[] {
+  const outputs = Object.entries(records).map(
+    ([server, lines]) => [server, lines.join("\n").replaceAll(/:(\d\d:\d\d) /g, ":2026-12-01T10:$1Z ")] as const,
+  );
+  return mergeHistory(new Map(outputs)).map(({ who, command, details, result, servers }) =>
+    [who, command, details, result, ...servers].filter(Boolean).join(" "),
+  );
+}
+
+test("pushes belong to the operation that was running, or else count as an `up` of their author", () => {
+  const start = "operations.1:05:00 a1 started bob@b replace lb2";
+  assert.deepEqual(
+    summarize({
+      lb1: [start, "pushes:00:01 secrets changed: key", "pushes:00:02 files changed by ann@a:0123abcd+: vips"],
+      lb2: [
+        "pushes:00:09 files changed by ann@a:0123abcd+: vips",
+        "pushes:06:00 files changed by ann@a:0123abcd+: vips",
+        start.replace("05:00", "05:50"),
+        "operations:07:00 a1 ok bob@b replace lb2",
+        "pushes:09:00 files failed by eve@e: vips",
+        "operations:truncated",
+      ],
+    }),
+    ["ann@a up 0123abcd+ ok lb1 lb2", "bob@b replace lb2 ok lb2", "eve@e up failed"],
+  );
+});
+
+test("an operation without a result is running only if it holds the lock", () => {
+  const lb1 = [
+    "operations:00:00 a1 started ann@a patch ",
+    "operations:01:00 b2 started bob@b up ",
+    "operation:812 b2 2026-12-01T10:01:00Z bob@b up",
+  ];
+  assert.deepEqual(summarize({ lb1 }), ["ann@a patch interrupted", "bob@b up running"]);
+});
+
+test("a deployment is listed once, and its retry separately", () => {
+  assert.deepEqual(
+    summarize({
+      app1: ["operations:00:00 - ok ci deploy app-1", "operations:00:02 - started ann exec sh"],
+      app2: ["operations:00:05 - failed ci deploy app-1", "operations:03:00 - ok ci deploy app-1"],
+      app3: ["operations:03:05 - ok ci deploy app-1"],
+    }),
+    ["ci deploy app-1 failed app1", "ann exec sh app1", "ci deploy app-1 ok app2 app3"],
+  );
+});
