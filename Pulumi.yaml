@@ -7,7 +7,7 @@ runtime:
     typescript: false
     # Pulumi's library allocates many short-lived objects. A large young generation avoids copying them.
     nodeargs: --max-semi-space-size=64
-main: main.js
+main: index.ts
 # Older versions hold the stack's lock for minutes after a failed delete, or indefinitely with many servers.
 requiredPulumiVersion: ">=3.274.0"
 # Only the key that Pulumi must keep secret is declared here; docs/configuration.md lists all keys.

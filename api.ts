@@ -1,8 +1,8 @@
 import type { z } from "zod";
 import type { stackFileSchema } from "./core/config/schema/stackFile.ts";
-import runProgram from "./index.ts";
 import type { ClusterOutputs } from "./program/declareCluster.ts";
-import { failUnfinishedRun } from "./program/failUnfinishedRun.ts";
+import { failUnfinishedRun, requireSuccess } from "./program/failUnfinishedRun.ts";
+import { runCluster } from "./program/runCluster.ts";
 
 // On import, because a program can also stall before it declares its cluster.
 failUnfinishedRun();
@@ -58,6 +58,6 @@ export interface CreateClusterArgs {
  *
  * @throws a `pulumi.RunError` that lists the problems, if the configuration is invalid or the change is unsafe
  */
-export function createCluster({ config }: CreateClusterArgs = {}): Promise<ClusterOutputs> {
-  return runProgram(config);
+export async function createCluster({ config }: CreateClusterArgs = {}): Promise<ClusterOutputs> {
+  return (await requireSuccess("the cluster has not been declared", runCluster({ config }))).outputs;
 }

@@ -3,15 +3,14 @@ import tseslint from "typescript-eslint";
 
 /** The layers of the product, from top to bottom. See docs/architecture.md. */
 const LAYERS = [
-  "cli",
-  "operations",
+  "commands",
   "program",
   "components",
   "clients",
   "core/diff",
   "core/state",
   "core/push",
-  "core/push/render",
+  "core/render",
   "core/secrets",
   "core/plan",
   "core/config",
@@ -19,9 +18,11 @@ const LAYERS = [
   "core/base",
 ];
 
-/** The index in LAYERS of the layer that contains a path, or -1. A tier's render/ folder belongs to core/push/render. */
+/** The index in LAYERS of the layer that contains a path, or -1. A feature's folder for a step belongs to that step. */
 function findLayer(path) {
-  const folder = `${relative(import.meta.dirname, path)}/`.replace(/^core\/tiers\/\w+\/render\//, "core/push/render/");
+  const folder = `${relative(import.meta.dirname, path)}/`
+    .replace(/^core\/(?:hosts|push|tiers\/\w+)\/(schema|checks|plan|render|state|diff)\//, "core/$1/")
+    .replace(/^core\/(?:schema|checks|hosts)\//, "core/config/");
   return LAYERS.findIndex((layer) => folder.startsWith(`${layer}/`));
 }
 
@@ -71,7 +72,7 @@ export default tseslint.config(
     },
   },
   {
-    files: LAYERS.map((layer) => `${layer}/**/*.ts`),
+    files: ["{commands,program,components,clients,core}/**/*.ts"],
     plugins: { layout: { rules: { layers } } },
     rules: { "layout/layers": "error" },
   },

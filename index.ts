@@ -1,7 +1,11 @@
-import type { ClusterOutputs } from "./program/declareCluster.ts";
-import { requireSuccess } from "./program/failUnfinishedRun.ts";
-import { runCluster } from "./program/runCluster.ts";
+import "./program/trimSdk.ts";
+import { enableCompileCache } from "node:module";
+import { join } from "node:path";
+import type { ClusterOutputs } from "./api.ts";
 
-/** @param config set by api.ts, to use instead of the stack file; Pulumi passes no argument */
-export = async (config?: Record<string, unknown>): Promise<ClusterOutputs> =>
-  (await requireSuccess("the cluster has not been declared", runCluster({ config }))).outputs;
+// Pulumi records a stack trace for every promise and resource. Three frames are enough to locate an error.
+Error.stackTraceLimit = 3;
+enableCompileCache(join(import.meta.dirname, "node_modules/.cache/node"));
+
+/** The Pulumi program. It imports the rest late, because the cache covers only what loads after it is enabled. */
+export default async (): Promise<ClusterOutputs> => (await import("./api.ts")).createCluster();

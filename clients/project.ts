@@ -8,10 +8,8 @@ export const PACKAGE_ROOT = join(import.meta.dirname, "..");
 /** Whether ha-cluster runs from its compiled npm package instead of the TypeScript sources. */
 export const IS_INSTALLED_PACKAGE = extname(import.meta.filename) === ".js";
 
-export const PACKAGE_VERSION = (createRequire(import.meta.filename)("ha-cluster/package.json") as { version: string }).version;
-
-/** For `node --require`, to run a TypeScript file of the checkout. */
-export const TYPESCRIPT_LOADER = join(PACKAGE_ROOT, "program", "startup", "typescript.js");
+export const PACKAGE_VERSION = (createRequire(import.meta.filename)("ha-cluster/package.json") as { version: string })
+  .version;
 
 /**
  * Returns the folder of the Pulumi project that CLI commands act on. In a git checkout of ha-cluster, that is the

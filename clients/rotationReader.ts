@@ -17,12 +17,14 @@ export interface LastHealthyOptions {
 /** Asks the load balancers which application servers are in rotation: healthy, and not drained. */
 export class RotationReader {
   private hasWarned = false;
+  private queries: readonly (() => Promise<string>)[];
+  private readonly warn: (text: string) => void;
 
   /** @param queries each runs {@link SHOW_ROTATION_COMMAND} on one load balancer, and returns its output */
-  constructor(
-    private queries: readonly (() => Promise<string>)[],
-    private readonly warn: (text: string) => void,
-  ) {}
+  constructor(queries: readonly (() => Promise<string>)[], warn: (text: string) => void) {
+    this.queries = queries;
+    this.warn = warn;
+  }
 
   /** Lists the servers that a service sends no requests to. */
   async listServersOutOfRotation(): Promise<string[]> {

@@ -1,11 +1,12 @@
 #!/usr/bin/env node
 // The `ha-cluster` executable. A checkout always runs its TypeScript sources, so that an old build can never hide a change.
-const { existsSync } = require("node:fs");
-const { join } = require("node:path");
+import { existsSync } from "node:fs";
+import { enableCompileCache } from "node:module";
+import { join } from "node:path";
 
-if (existsSync(join(__dirname, "main.ts"))) {
-  require("../program/startup/typescript");
-  require("./main.ts");
+if (existsSync(join(import.meta.dirname, "main.ts"))) {
+  enableCompileCache(join(import.meta.dirname, "../node_modules/.cache/node"));
+  await import("./main.ts");
 } else {
-  require("../dist/cli/main.js");
+  await import("../dist/commands/main.js");
 }

@@ -1,4 +1,5 @@
 import { createRequire } from "node:module";
+import { extname } from "node:path";
 import { Command } from "commander";
 import { PACKAGE_VERSION } from "../clients/project.ts";
 import { printAndReturnExitCode, runCommand } from "./runCommand.ts";
@@ -8,7 +9,7 @@ const USAGE_EXIT_CODE = 2;
 
 const requireModule = createRequire(import.meta.filename);
 
-/** The subcommands with their summaries, in the order of the help. Each is a file in commands/. */
+/** The subcommands with their summaries, in the order of the help. Each has a folder here, with a `command.ts`. */
 export const SUBCOMMANDS: Record<string, string> = {
   init: "Create a stack for a new cluster, in a new or existing project",
   plan: "Validate a stack file and show what it would change",
@@ -64,7 +65,7 @@ export function createProgram(namesToLoad: readonly string[]): Command {
 }
 
 export function loadSubcommand(name: string): Subcommand {
-  return (requireModule(`./commands/${name}`) as { subcommand: Subcommand }).subcommand;
+  return (requireModule(`./${name}/command${extname(import.meta.filename)}`) as { subcommand: Subcommand }).subcommand;
 }
 
 function registerSubcommand(command: Command, { define, exitCodes, errorExitCode, run }: Subcommand): void {

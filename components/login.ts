@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
+import engineProtocol from "@pulumi/pulumi/proto/engine_pb.js";
 import type { SshAccessStep } from "../core/diff/logins.ts";
 import { listServers } from "../core/plan/plan.ts";
 import type { ClusterContext } from "./context.ts";
@@ -43,8 +43,8 @@ export function afterHostKeyInstalled(
 function createSshWaitLogger(id: string): (reason: string) => Promise<void> {
   const logged = new Set<string>();
   return (reason) => {
-    const line = new LogRequest()
-      .setSeverity(logged.has(reason) ? LogSeverity.DEBUG : LogSeverity.INFO)
+    const line = new engineProtocol.LogRequest()
+      .setSeverity(logged.has(reason) ? engineProtocol.LogSeverity.DEBUG : engineProtocol.LogSeverity.INFO)
       .setMessage(`waiting for ${id} to answer SSH: ${reason}`)
       .setEphemeral(true);
     logged.add(reason);

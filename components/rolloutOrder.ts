@@ -17,7 +17,12 @@ import type {
   PlannedStoreServer,
 } from "../core/plan/plan.ts";
 import type { PrerequisiteResources } from "./context.ts";
-import { jumpHostDatacenterOf, type PlannedStorageServer, type Server, type WitnessServer } from "../core/plan/servers.ts";
+import {
+  jumpHostDatacenterOf,
+  type PlannedStorageServer,
+  type Server,
+  type WitnessServer,
+} from "../core/plan/servers.ts";
 
 interface DeclaredServer {
   /** Completes when the server passes its health check. */

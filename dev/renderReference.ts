@@ -4,7 +4,7 @@ import { createProgram, loadSubcommand, SUBCOMMANDS } from "../commands/program.
 /** Renders docs/cli.md from the command definitions. */
 export function renderReference(): string {
   const { commands } = createProgram(Object.keys(SUBCOMMANDS));
-  return `<!-- Generated from commands/. Update with: UPDATE_GOLDEN=1 node --import tsx --test test/unit/dev/renderReference.test.ts -->
+  return `<!-- Generated from commands/. Update with: UPDATE_GOLDEN=1 node --test test/unit/dev/renderReference.test.ts -->
 # Command reference
 
 Run the commands as \`npx ha-cluster COMMAND\`, in a project where ha-cluster is [installed](install.md) or in a checkout.

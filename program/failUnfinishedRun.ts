@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import * as runtimeState from "@pulumi/pulumi/runtime/state";
+import * as runtimeState from "@pulumi/pulumi/runtime/state.js";
 
 /** The exit code with which a program tells Pulumi that its failure has already been reported. */
 const ALREADY_REPORTED = 32;

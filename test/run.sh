@@ -2,7 +2,7 @@
 # Installs what the tests need, then runs test/run.ts. With --unit, neither root nor the lab is needed.
 set -euo pipefail
 # shellcheck source=dev/setup.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../dev/setup.sh"
 
 if [[ " $* " =~ \ (--unit|--list|--help|-h)\  ]]; then
     install_node_packages
@@ -19,4 +19,5 @@ else
     }
 fi
 cd "$root"
-exec node --require ./program/startup/typescript.js test/run.ts "$@"
+export NODE_COMPILE_CACHE=$root/node_modules/.cache/node
+exec node test/run.ts "$@"

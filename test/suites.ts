@@ -64,8 +64,8 @@ function unitParts(): SuitePart[] {
   };
   return [
     take("pure", PURE_FOLDERS),
-    take("commands and clients", ["cli", "clients"]),
-    take("scripts and operations", ["core", "operations"]),
+    take("commands and clients", ["commands", "clients"]),
+    take("scripts and operations", ["core"]),
     take("components", ["components"]),
     take("program", ["program"]),
     take("compatibility", ["compatibility"]),
@@ -85,7 +85,7 @@ function firstStage(): PartQueue[] {
   const linters = [
     LINT,
     checkPart("shell lint", "test/shellcheck.sh"),
-    checkPart("lab: lint", "dev/lab/test.sh", "lint", "../core/tiers"),
+    checkPart("lab: lint", "dev/lab/test.sh", "lint", "../../core/tiers"),
     checkPart("new Python and Go", "test/check-new-code.sh"),
   ];
   const units = unitParts();

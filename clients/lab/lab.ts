@@ -5,15 +5,19 @@ import { until } from "../poll.ts";
 import { deleteCloudResources } from "./deleteCloudResources.ts";
 import { ROOT } from "./paths.ts";
 
-export const LAB_SCRIPT = join(ROOT, "lab", "lab.sh");
+export const LAB_SCRIPT = join(ROOT, "dev/lab/lab.sh");
 
 /** A client for one OpenStack project in the lab, the local cloud that tests and the demo run on. */
 export class Lab {
+  readonly project: string;
+
   /**
    * @param project the OpenStack project: `dev`, `test`, or one created by a test. {@link environment} supports only
    * `dev`, `test` and `admin`.
    */
-  constructor(readonly project: string) {}
+  constructor(project: string) {
+    this.project = project;
+  }
 
   up(options: ExecOptions = {}): Promise<string> {
     return execOrThrow(LAB_SCRIPT, ["up"], { timeout: 1_200_000, ...options });

@@ -43,11 +43,12 @@ export class OperationLock {
   private startMessage?: string;
   private hasIgnoredWork = false;
   private isClosed = false;
+  private readonly servers: readonly LockServer[];
+  private readonly options: OperationLockOptions;
 
-  constructor(
-    private readonly servers: readonly LockServer[],
-    private readonly options: OperationLockOptions,
-  ) {
+  constructor(servers: readonly LockServer[], options: OperationLockOptions) {
+    this.servers = servers;
+    this.options = options;
     this.pool = new SshPool(servers);
     this.holder = {
       id: randomBytes(6).toString("hex"),

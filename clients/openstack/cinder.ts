@@ -33,11 +33,14 @@ const ONLINE_EXTEND_MICROVERSION = "3.42";
 
 /** A minimal Cinder client. */
 export class Cinder {
-  private constructor(
-    private readonly session: CloudSession,
-    /** Cinder's type in the Keystone catalog. */
-    readonly serviceType: string,
-  ) {}
+  private readonly session: CloudSession;
+  /** Cinder's type in the Keystone catalog. */
+  readonly serviceType: string;
+
+  private constructor(session: CloudSession, serviceType: string) {
+    this.session = session;
+    this.serviceType = serviceType;
+  }
 
   /** Returns undefined if the cloud has no Cinder. */
   static find(session: CloudSession): Cinder | undefined {

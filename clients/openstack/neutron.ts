@@ -40,7 +40,11 @@ const MAX_IDS_PER_REQUEST = 100;
  * replaced a missing port, and a port's addresses in the middle of a run.
  */
 export class Neutron {
-  constructor(private readonly session: CloudSession) {}
+  private readonly session: CloudSession;
+
+  constructor(session: CloudSession) {
+    this.session = session;
+  }
 
   async listSecurityGroupRules(groups: Iterable<string>): Promise<NeutronSecurityGroupRule[]> {
     const responses = await this.queryInChunks<{ security_group_rules: NeutronSecurityGroupRule[] }>(

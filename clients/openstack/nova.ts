@@ -57,7 +57,11 @@ function ignoreNotFound(error: unknown): undefined {
 
 /** A minimal Nova client. It is needed because a Pulumi refresh does not detect that a server is in ERROR. */
 export class Nova {
-  constructor(private readonly session: CloudSession) {}
+  private readonly session: CloudSession;
+
+  constructor(session: CloudSession) {
+    this.session = session;
+  }
 
   /** Returns the server's status, such as `ACTIVE`, `SHUTOFF` or `ERROR`. */
   async status(server: string): Promise<string> {

@@ -7,15 +7,27 @@ export { type CloudAccess, resolveCloudAccess };
 
 /** An authenticated OpenStack session. Requests name a service by its Keystone catalog type, such as `compute`. */
 export class CloudSession {
+  private readonly access: CloudAccess;
+  private readonly catalog: readonly CatalogService[];
+  private token: string;
+  /** The OpenStack project that the Keystone token is scoped to. */
+  readonly projectId: string | undefined;
+  /** The names of the user's Keystone roles in the OpenStack project. */
+  readonly roles: readonly string[];
+
   private constructor(
-    private readonly access: CloudAccess,
-    private readonly catalog: readonly CatalogService[],
-    private token: string,
-    /** The OpenStack project that the Keystone token is scoped to. */
-    readonly projectId: string | undefined,
-    /** The names of the user's Keystone roles in the OpenStack project. */
-    readonly roles: readonly string[],
-  ) {}
+    access: CloudAccess,
+    catalog: readonly CatalogService[],
+    token: string,
+    projectId: string | undefined,
+    roles: readonly string[],
+  ) {
+    this.access = access;
+    this.catalog = catalog;
+    this.token = token;
+    this.projectId = projectId;
+    this.roles = roles;
+  }
 
   static async open(access: CloudAccess): Promise<CloudSession> {
     const url = `${access.auth.auth_url!.replace(/(\/v3)?\/*$/, "")}/v3/auth/tokens`;
@@ -103,11 +115,11 @@ export class CloudSession {
 
 /** An OpenStack API responded with an HTTP error status. */
 export class CloudHttpError extends Error {
-  constructor(
-    readonly status: number,
-    message: string,
-  ) {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
     super(message);
+    this.status = status;
   }
 }
 

@@ -30,10 +30,13 @@ export const PULUMI_UP_TIMEOUT_MS = 24 * 3_600_000;
 
 /** A Pulumi stack, operated through the Pulumi CLI. */
 export class Stack {
-  private constructor(
-    readonly options: StackOptions,
-    readonly env: NodeJS.ProcessEnv,
-  ) {}
+  readonly options: StackOptions;
+  readonly env: NodeJS.ProcessEnv;
+
+  private constructor(options: StackOptions, env: NodeJS.ProcessEnv) {
+    this.options = options;
+    this.env = env;
+  }
 
   static async open(options: StackOptions): Promise<Stack> {
     const stack = new Stack(options, await buildPulumiEnvironment(options));

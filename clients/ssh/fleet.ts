@@ -11,8 +11,11 @@ export interface ClusterOutputs extends ClusterSummary {
 
 /** An SSH client together with the stack outputs, for drills and benchmarks, which select servers by role and place. */
 export class Fleet extends SshClient {
-  constructor(readonly outputs: ClusterOutputs) {
+  readonly outputs: ClusterOutputs;
+
+  constructor(outputs: ClusterOutputs) {
     super(outputs);
+    this.outputs = outputs;
   }
 
   static async open(stack: Stack): Promise<Fleet> {

@@ -67,11 +67,12 @@ export class SshClient {
   private readonly routes = new Map<string, string[]>();
   /** The destinations of the servers whose last connection failed. As jump hosts, they are tried last. */
   private readonly failedDestinations = new Set<string>();
+  private readonly access: SshAccess;
+  private readonly options: SshClientOptions;
 
-  constructor(
-    private readonly access: SshAccess,
-    private readonly options: SshClientOptions = {},
-  ) {
+  constructor(access: SshAccess, options: SshClientOptions = {}) {
+    this.access = access;
+    this.options = options;
     const { keys = [], identity = ["IdentityAgent none"], isPatient = false } = options;
     const seconds = readSshTimeout(isPatient ? 15 : undefined);
     const write = (name: string, lines: readonly string[]): string => {

@@ -22,11 +22,11 @@ const FIRST_BOOT_KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256"];
 export type PoolConnection = RecordedSshConnection & { firstBootFingerprint?: string; proxy?: PoolConnection };
 
 export class HostKeyMismatchError extends Error {
-  constructor(
-    host: string,
-    readonly fingerprint: string,
-  ) {
+  readonly fingerprint: string;
+
+  constructor(host: string, fingerprint: string) {
     super(`${host}: host key mismatch, the server presented ${fingerprint}`);
+    this.fingerprint = fingerprint;
   }
 }
 
@@ -41,15 +41,17 @@ export class SshPool {
   private readonly clientsAtFirstBoot = new WeakSet<Client>();
   private readonly timeoutSeconds = readSshTimeout();
   private isClosed = false;
+  private readonly servers: readonly SshServer[];
+  private readonly keepaliveInterval: number;
 
   /**
    * @param servers their load balancers stand in for a jump host that is down
    * @param keepaliveInterval in milliseconds. If set, the connections keep the process alive until {@link close}.
    */
-  constructor(
-    private readonly servers: readonly SshServer[],
-    private readonly keepaliveInterval = 0,
-  ) {}
+  constructor(servers: readonly SshServer[], keepaliveInterval = 0) {
+    this.servers = servers;
+    this.keepaliveInterval = keepaliveInterval;
+  }
 
   /** Logs in, and returns whether the server presented its first-boot host key. */
   async hasFirstBootKey(connection: PoolConnection): Promise<boolean> {

@@ -14,12 +14,7 @@ import {
   describeRecoveryGaps,
   describeRecoveryWindows,
 } from "./pointInTime.ts";
-import {
-  scopeNodesToDatabase,
-  runBackupCommand,
-  type BackupNodes,
-  requireNodeWithRole,
-} from "./nodes.ts";
+import { scopeNodesToDatabase, runBackupCommand, type BackupNodes, requireNodeWithRole } from "./nodes.ts";
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption.ts";
 import { formatBackupsJson } from "../shared/jsonOutput.ts";
 import { addStackOptions, jsonOption, type StackSelection } from "../shared/options.ts";

@@ -132,11 +132,11 @@ export const chooseScratchNode = (nodes: BackupNodes): BackupNode =>
   nodes.reachable.find(({ flags }) => flags.includes("taker")) ?? requireNodeWithRole("writer", nodes);
 
 export class BackupCommandError extends Error {
-  constructor(
-    message: string,
-    readonly exitCode: ExecResult["code"],
-  ) {
+  readonly exitCode: ExecResult["code"];
+
+  constructor(message: string, exitCode: ExecResult["code"]) {
     super(message);
+    this.exitCode = exitCode;
   }
 }
 

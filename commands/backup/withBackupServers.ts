@@ -1,9 +1,4 @@
-import {
-  type BackupNodes,
-  queryBackupNodes,
-  describeOmittedSharedFolders,
-  listStoresWithBackups,
-} from "./nodes.ts";
+import { type BackupNodes, queryBackupNodes, describeOmittedSharedFolders, listStoresWithBackups } from "./nodes.ts";
 import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";

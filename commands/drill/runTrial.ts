@@ -47,8 +47,11 @@ export interface DrillResult {
 
 /** Thrown before any fault is injected if the cluster is already unhealthy. */
 export class UnhealthyClusterError extends Error {
-  constructor(readonly problems: string[]) {
+  readonly problems: string[];
+
+  constructor(problems: string[]) {
     super(`The cluster is not healthy, so no fault was injected:\n${problems.map((each) => `  ${each}`).join("\n")}`);
+    this.problems = problems;
   }
 }
 

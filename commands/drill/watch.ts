@@ -47,12 +47,15 @@ export function loadPerlMonitorScript(name: string, ...args: DrillMonitorScript[
  */
 export class DrillMonitor {
   private clockOffsetsMs = new Map<string, number>();
+  private readonly fleet: Fleet;
+  private readonly pingSource: string | undefined;
+  private readonly writeProbe: DrillMonitorOptions["writeProbe"];
 
-  private constructor(
-    private readonly fleet: Fleet,
-    private readonly pingSource: string | undefined,
-    private readonly writeProbe: DrillMonitorOptions["writeProbe"],
-  ) {}
+  private constructor(fleet: Fleet, pingSource: string | undefined, writeProbe: DrillMonitorOptions["writeProbe"]) {
+    this.fleet = fleet;
+    this.pingSource = pingSource;
+    this.writeProbe = writeProbe;
+  }
 
   static async start(
     fleet: Fleet,

@@ -1,6 +1,10 @@
 import { join } from "node:path";
 import { readScripts, onDemandScriptPath } from "../../core/push/readNodeFiles.ts";
-import { parseServerStatuses, SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../clients/haproxyStats.ts";
+import {
+  parseServerStatuses,
+  SHOW_BACKENDS_COMMAND,
+  buildShowDatabaseWriterCommand,
+} from "../../clients/haproxyStats.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import type { Daemon } from "../../core/tiers/daemon.ts";
 import { databaseBackendOf, getDatabaseEngine } from "../../core/tiers/database/engines.ts";

@@ -24,13 +24,13 @@ export class FleetMember {
   private readonly stackFile: string;
   private readonly config: ParsedStackFile;
   private env?: NodeJS.ProcessEnv;
+  private readonly project: FleetProject;
+  readonly name: string;
 
   /** @param runName the name of the log folder, in which an earlier log of this stack is overwritten */
-  constructor(
-    private readonly project: FleetProject,
-    readonly name: string,
-    runName: string,
-  ) {
+  constructor(project: FleetProject, name: string, runName: string) {
+    this.project = project;
+    this.name = name;
     const projectFile = readProjectFile(project.folder);
     this.stackFile = getStackFilePath(name, projectFile);
     this.config = readStackFile(join(project.folder, this.stackFile), projectFile);

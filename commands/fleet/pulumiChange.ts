@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { EngineEvent, StepEventMetadata } from "@pulumi/pulumi/automation";
+import type { EngineEvent, StepEventMetadata } from "@pulumi/pulumi/automation/index.js";
 import { createPrivateFolder } from "../../clients/privateFolder.ts";
 import { getUrnName, REMOTE_COMMAND_TYPE } from "../../core/state/resources.ts";
 import { PULUMI_UP_TIMEOUT_MS } from "../../clients/pulumi/stack.ts";

@@ -66,7 +66,10 @@ export function fillStackTemplate(
   choices: CloudChoices,
 ): { text: string; plan: Plan } {
   const document = parseDocument(
-    readFileSync(join(import.meta.dirname, "templates", "stack.yaml"), "utf8").replace(/ The addresses and names .*/, ""),
+    readFileSync(join(import.meta.dirname, "templates", "stack.yaml"), "utf8").replace(
+      / The addresses and names .*/,
+      "",
+    ),
   );
   const config = document.get("config") as YAMLMap<Scalar | string>;
   const settings = chooseSettings(offer, choices, config);

@@ -6,12 +6,7 @@ import {
   getSignalExitCode,
   awaitUnlessInterrupted,
 } from "../../clients/interruption.ts";
-import {
-  type ServerUpdateStatus,
-  needsPatching,
-  REBOOT_POLICIES,
-  type RebootPolicy,
-} from "./facts.ts";
+import { type ServerUpdateStatus, needsPatching, REBOOT_POLICIES, type RebootPolicy } from "./facts.ts";
 import { createPatchActions, queryServerUpdateStatus } from "./actions.ts";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "./order.ts";
 import { patchInRounds } from "./restartRounds.ts";

@@ -18,7 +18,12 @@ import { assignDbMigrationServers } from "../../core/diff/releases.ts";
 import { describeScriptUpgrade } from "../../core/diff/scriptVersions.ts";
 import { summarizeDiff } from "../../core/diff/summarizeDiff.ts";
 import { readProjectFile, readStackFile } from "../../core/config/readStackFile.ts";
-import { getStackFilePath, hasYamlExtension, readOtherStackFiles, parseStackName } from "../../core/config/stackFiles.ts";
+import {
+  getStackFilePath,
+  hasYamlExtension,
+  readOtherStackFiles,
+  parseStackName,
+} from "../../core/config/stackFiles.ts";
 import { UNKNOWN_DEPLOYMENT } from "../../core/config/slots.ts";
 import { formatProblem, formatProblems, type Problem } from "../../core/config/problems.ts";
 import { findUnencryptedSecrets } from "../../core/config/unencryptedSecrets.ts";

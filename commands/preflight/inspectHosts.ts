@@ -7,12 +7,12 @@ import type { Endpoint, HostRequirements, ExpectedLoadBalancer } from "../../pro
 import { type VrrpCapture, type HostFacts, parseHostFacts, parseVrrpCapture } from "../../program/hosts/facts.ts";
 import { type VrrpTestPacket, planTestPackets } from "./packets.ts";
 
-const SERVER_SCRIPTS_FOLDER = join(import.meta.dirname, "../../core/push");
-const HOST_INSPECTION_SCRIPT_PATHS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) =>
-  join(SERVER_SCRIPTS_FOLDER, path),
+const CORE = join(import.meta.dirname, "../../core");
+const HOST_INSPECTION_SCRIPT_PATHS = ["tiers/balancer/server/timeouts.sh", "hosts/on-demand/facts.sh"].map((path) =>
+  join(CORE, path),
 );
-const VRRP_PROBE_SCRIPT_PATH = join(SERVER_SCRIPTS_FOLDER, "preflight", "vrrp-probe.pl");
-const SOCKET_CLIENT_SCRIPT = join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl");
+const VRRP_PROBE_SCRIPT_PATH = join(CORE, "hosts/on-demand/vrrp-probe.pl");
+const SOCKET_CLIENT_SCRIPT = join(CORE, "push/server/ask.pl");
 
 /**
  * How long each host captures VRRP packets: enough for all test packets and for three advertisements of a keepalived

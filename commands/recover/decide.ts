@@ -66,8 +66,11 @@ export function findMissingResources({ resources = [] }: ExportedDeployment, clo
 
 /** Thrown if the Pulumi state belongs to a different cloud or project, or if all of its resources were deleted. */
 export class WrongCloudError extends Error {
-  constructor(readonly reason: string) {
+  readonly reason: string;
+
+  constructor(reason: string) {
     super(`Nothing was changed: ${reason}`);
+    this.reason = reason;
   }
 }
 

@@ -9,7 +9,11 @@ import { parseStackLocks } from "../recover/lock.ts";
 import { listDrainedServers } from "../verify/checks/drained.ts";
 import { DRBD_FINDING_SUBJECT } from "../verify/checks/storage.ts";
 import { describePlannedServerActions, listPlannedServerActions } from "../verify/consequences.ts";
-import { type DatabaseReplicaState, listDatabaseReplicaStates, describeDataLossRisk } from "../verify/databaseCopies.ts";
+import {
+  type DatabaseReplicaState,
+  listDatabaseReplicaStates,
+  describeDataLossRisk,
+} from "../verify/databaseCopies.ts";
 import { DATABASE_OUTAGE_HINT, AVAILABILITY_CHECKS } from "../verify/finding.ts";
 import { type DeployedCluster, type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { previewUp } from "../../clients/pulumi/previewSteps.ts";

@@ -4,11 +4,7 @@ import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy.ts";
 import type { RecoveryTarget } from "../backup/pointInTime.ts";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "./restore.ts";
-import {
-  chooseBootstrapNode,
-  type PhysicalRestoreSource,
-  restorePhysicalBackup,
-} from "./restorePhysical.ts";
+import { chooseBootstrapNode, type PhysicalRestoreSource, restorePhysicalBackup } from "./restorePhysical.ts";
 import { RestoreSelectionError, selectRestoreSource } from "./selectRestoreSource.ts";
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";

@@ -1,5 +1,10 @@
 import { MONITORING_PORTS } from "../../core/tiers/monitoring/monitoring.ts";
-import { buildGetCommand, type MonitoringAccess, queryBalancers, readJsonResponses } from "../alerts/monitoringAccess.ts";
+import {
+  buildGetCommand,
+  type MonitoringAccess,
+  queryBalancers,
+  readJsonResponses,
+} from "../alerts/monitoringAccess.ts";
 import { describeMonitoringOutage } from "../alerts/readAlerts.ts";
 
 /** In Unix seconds. */

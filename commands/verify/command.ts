@@ -1,11 +1,7 @@
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { runRepairRound } from "./repair.ts";
 import { formatVerifyJson, formatVerifyTable, getVerifyExitCode } from "./report.ts";
-import {
-  repairUntilVerified,
-  hasRepairableFindings,
-  type TimedVerification,
-} from "./repairRounds.ts";
+import { repairUntilVerified, hasRepairableFindings, type TimedVerification } from "./repairRounds.ts";
 import { runVerification } from "./verify.ts";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../shared/options.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";

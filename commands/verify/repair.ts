@@ -4,7 +4,12 @@ import type { Stack } from "../../clients/pulumi/stack.ts";
 import { SYSTEMD_ACTIVE_STATE } from "./checks/daemons.ts";
 import { describePlannedServerActions, listPlannedServerActions, checkRepairSafety } from "./consequences.ts";
 import { listDatabaseReplicaStates, describeDataLossRisk } from "./databaseCopies.ts";
-import { type Finding, LAST_RUN_FINDING_SUBJECT, DATABASE_OUTAGE_HINT, PULUMI_STATE_FINDING_SUBJECT } from "./finding.ts";
+import {
+  type Finding,
+  LAST_RUN_FINDING_SUBJECT,
+  DATABASE_OUTAGE_HINT,
+  PULUMI_STATE_FINDING_SUBJECT,
+} from "./finding.ts";
 import { openCloudSessionForStack } from "../../clients/openstack/session.ts";
 import { type DeployedCluster, type DeployedMachine, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { previewUp } from "../../clients/pulumi/previewSteps.ts";

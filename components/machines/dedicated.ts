@@ -14,17 +14,21 @@ export class DedicatedMachines extends OwnedMachines {
   declare protected readonly plan: DedicatedHostsPlan;
   readonly knownHosts = this.listKnownHosts();
   readonly shared: pulumi.Resource[] = [];
+  private readonly change: Change;
+  /** Whether this `pulumi up` uses `--target`, and so configures no new host. */
+  private readonly inPart: boolean;
 
   constructor(
     name: string,
     plan: DedicatedHostsPlan,
-    private readonly change: Change,
-    /** Whether this `pulumi up` uses `--target`, and so configures no new host. */
-    private readonly inPart: boolean,
+    change: Change,
+    inPart: boolean,
     secrets: DerivedSecrets,
     parent: pulumi.Resource,
   ) {
     super(plan, secrets);
+    this.change = change;
+    this.inPart = inPart;
     const { customer, clusterName, internal } = plan;
     const record: DedicatedClusterRecord = { customer, clusterName, internalCidr: internal.builtAs };
     new pulumi.ComponentResource(DEDICATED_CLUSTER_TYPE, `${name}-hosts`, record, { parent });

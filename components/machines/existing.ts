@@ -18,13 +18,15 @@ export class ExistingMachines implements MachineSource {
   readonly clientKey: pulumi.Output<string>;
   readonly knownHosts: string[];
   readonly shared: pulumi.Resource[] = [];
+  private readonly plan: Plan;
+  private readonly privateKey: string;
+  private readonly samples: SampleAppFiles;
 
   /** @param privateKey the plain-text key that logs in to every host and jump host */
-  constructor(
-    private readonly plan: Plan,
-    private readonly privateKey: string,
-    private readonly samples: SampleAppFiles,
-  ) {
+  constructor(plan: Plan, privateKey: string, samples: SampleAppFiles) {
+    this.plan = plan;
+    this.privateKey = privateKey;
+    this.samples = samples;
     this.clientKey = pulumi.secret(privateKey);
     this.knownHosts = [...new Set(listServers(plan).flatMap((node) => knownHostsLines(requireExistingHost(node))))];
   }

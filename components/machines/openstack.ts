@@ -25,18 +25,24 @@ export class OpenStackMachines extends OwnedMachines {
   private readonly securityGroups: SecurityGroups;
   private readonly serverGroups: Map<string, pulumi.Output<string>>;
   private readonly externalPorts: openstack.networking.Port[] = [];
+  private readonly change: Change;
+  /** The sequence number of this `pulumi up`, and whether it uses `--target` and so configures no server. */
+  private readonly run: { number: number; inPart: boolean };
+  private readonly front?: FrontNetwork;
 
   constructor(
     name: string,
     plan: CloudPlan,
-    private readonly change: Change,
-    /** The sequence number of this `pulumi up`, and whether it uses `--target` and so configures no server. */
-    private readonly run: { number: number; inPart: boolean },
+    change: Change,
+    run: { number: number; inPart: boolean },
     secrets: DerivedSecrets,
     parent: pulumi.Resource,
-    private readonly front?: FrontNetwork,
+    front?: FrontNetwork,
   ) {
     super(plan, secrets);
+    this.change = change;
+    this.run = run;
+    this.front = front;
     // A first deployment creates the load balancers' external ports early, to fail fast if an IP address is in use.
     const addressed = pulumi.output(change.isFirstDeployment ? waitForResourceCreation(this.externalPorts) : undefined);
     const { enablesPortSecurity } = change;

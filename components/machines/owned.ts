@@ -10,11 +10,12 @@ export abstract class OwnedMachines implements MachineSource {
   readonly clientKey: pulumi.Output<string>;
   abstract readonly knownHosts: MachineSource["knownHosts"];
   abstract readonly shared: pulumi.Resource[];
+  protected readonly plan: Plan;
+  protected readonly secrets: DerivedSecrets;
 
-  constructor(
-    protected readonly plan: Plan,
-    protected readonly secrets: DerivedSecrets,
-  ) {
+  constructor(plan: Plan, secrets: DerivedSecrets) {
+    this.plan = plan;
+    this.secrets = secrets;
     this.clientKey = pulumi.secret(secrets.clientKey().privateKey);
   }
 

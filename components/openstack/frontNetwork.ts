@@ -20,14 +20,11 @@ export class FrontNetwork extends pulumi.ComponentResource {
   readonly routerId: pulumi.Output<string>;
   /** The floating IPs declared so far, by private address. */
   readonly floatingIps: Record<string, pulumi.Output<string>> = {};
+  private readonly plan: Plan;
 
-  constructor(
-    name: string,
-    private readonly plan: Plan,
-    enablesPortSecurity = false,
-    opts?: pulumi.ComponentResourceOptions,
-  ) {
+  constructor(name: string, plan: Plan, enablesPortSecurity = false, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:openstack:FrontNetwork", name, {}, opts);
+    this.plan = plan;
     const { network, ipv4, ipv6, routed } = plan.external;
     const parent = { parent: this };
     const options = { ...parent, customTimeouts: NEUTRON_TIMEOUTS };

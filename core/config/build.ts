@@ -12,7 +12,15 @@ import { stripTrailingSlashes } from "../tiers/balancer/checks/routing.ts";
 import { normalizeDate, servingDatacenterNames } from "./checks/quorum.ts";
 import { resolveRouterIds } from "../tiers/balancer/checks/vrrp.ts";
 import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../base/encrypted.ts";
-import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseAddressRange } from "./ip.ts";
+import {
+  canonicalIp,
+  containsNetwork,
+  formatIp,
+  formatNetwork,
+  parseIp,
+  parseNetwork,
+  parseAddressRange,
+} from "./ip.ts";
 import { normalizePem } from "./pem.ts";
 import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots.ts";
 import {

@@ -1,6 +1,11 @@
 import { sortUnique } from "../base/sortUnique.ts";
 import type { Secrets } from "../config/spec.ts";
-import { parseCertificates, formatIsoDate, digestPem, earliestCertificateExpiry } from "../tiers/balancer/plan/lint/chain.ts";
+import {
+  parseCertificates,
+  formatIsoDate,
+  digestPem,
+  earliestCertificateExpiry,
+} from "../tiers/balancer/plan/lint/chain.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { DerivedSecrets } from "../secrets/derive.ts";
 import type { Deployed, SecretFingerprints } from "../state/deployed.ts";

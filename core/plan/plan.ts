@@ -1,5 +1,11 @@
 import type { ExistingHost } from "../hosts/hosts.ts";
-import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS, type DedicatedHosts } from "../config/spec.ts";
+import {
+  type AuthorizedKey,
+  type Datacenter,
+  type Spec,
+  MAX_DATACENTERS,
+  type DedicatedHosts,
+} from "../config/spec.ts";
 import type { DatabaseCluster } from "../tiers/database/cluster.ts";
 import {
   computeExternalAddresses,

@@ -26,14 +26,10 @@ export interface NodeFiles extends ScriptsWithRoles {
 
 const PROJECT_ROOT = join(import.meta.dirname, "..", "..");
 
-/** Folders of on-demand scripts, which are sent over SSH or in the user data, and never installed. */
-const NEVER_INSTALLED_SCRIPT_FOLDERS = ["first-boot", "inspect", "login", "preflight", "on-demand"];
-
 /** The folders whose scripts are installed only on certain roles. */
 const ROLES_BY_FOLDER: ServerRolesByScript = {
-  "core/tiers/balancer/server": "load-balancer",
-  "core/tiers/balancer/server/keepalived": "load-balancer",
   "core/tiers/app": "app-server",
+  "core/tiers/balancer": "load-balancer",
   "core/tiers/backup": "database,store,storage",
   "core/tiers/database": "database",
   "core/tiers/elected": "database,store",
@@ -82,16 +78,15 @@ export function onDemandScriptPath(tier: string, name: string): string {
   return join(PROJECT_ROOT, "core", "tiers", tier in DATABASE_ENGINES ? "database" : "store", tier, "on-demand", name);
 }
 
+/** Leaves out the on-demand scripts, which are sent over SSH or in the user data. */
 function addServerScripts(texts: ScriptsWithRoles): ScriptsWithRoles {
-  const paths = ["core/push", "core/tiers"]
+  const paths = ["core/hosts", "core/push", "core/tiers"]
     .flatMap((folder) =>
       readdirSync(join(PROJECT_ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) =>
         join(PROJECT_ROOT, folder, path),
       ),
     )
-    .filter(
-      (path) => isScript(path) && ![...NEVER_INSTALLED_SCRIPT_FOLDERS, "sample"].includes(basename(dirname(path))),
-    );
+    .filter((path) => isScript(path) && !["on-demand", "sample"].includes(basename(dirname(path))));
   const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
   for (const [index, text] of readScripts(paths).entries()) {
     const name = basename(paths[index]!);

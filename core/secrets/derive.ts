@@ -55,17 +55,14 @@ export class DerivedSecrets {
   private readonly root: RootSecret;
   private readonly previousRootSecret: RootSecret | undefined;
   private readonly keyPairCache = new Map<string, KeyPair>();
+  private readonly versions: PlannedSecretVersions;
 
   /**
    * @param cluster the unique name of the cluster, which cannot be changed after creation
    * @param former the previous root secret, used for secret versions that do not belong to the current one
    */
-  constructor(
-    root: string,
-    private readonly versions: PlannedSecretVersions = INITIAL_SECRET_VERSIONS,
-    cluster = "",
-    former?: string,
-  ) {
+  constructor(root: string, versions: PlannedSecretVersions = INITIAL_SECRET_VERSIONS, cluster = "", former?: string) {
+    this.versions = versions;
     this.root = new RootSecret(root, cluster);
     this.previousRootSecret = former === undefined ? undefined : new RootSecret(former, cluster);
   }

@@ -37,7 +37,11 @@ export interface DeployedVrrpInstance {
  * that the server does not have yields no facts.
  */
 export class ServerFiles {
-  constructor(private readonly files: readonly { path: string; text: string }[]) {}
+  private readonly files: readonly { path: string; text: string }[];
+
+  constructor(files: readonly { path: string; text: string }[]) {
+    this.files = files;
+  }
 
   has(path: string): boolean {
     return this.files.some((file) => file.path === path);
@@ -242,9 +246,12 @@ export class ServerFiles {
 
 /** The configuration files of one push. */
 export class ServerConfig extends ServerFiles {
+  readonly bundle: string;
+
   /** @param bundle the files as one text, to compare or to store */
-  constructor(readonly bundle: string) {
+  constructor(bundle: string) {
     super(parseBundle(bundle));
+    this.bundle = bundle;
   }
 }
 

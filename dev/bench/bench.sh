@@ -2,9 +2,9 @@
 # npm run bench: prepares this machine and runs the benchmarks.
 set -euo pipefail
 # shellcheck source=dev/setup.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 
 require_root
 prepare_machine >&2
 cd "$root"
-exec node --import tsx dev/bench/main.ts "$@"
+exec node dev/bench/main.ts "$@"

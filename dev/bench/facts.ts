@@ -5,7 +5,9 @@ import { execOrThrow } from "../../clients/exec.ts";
 
 /** Describes the hardware, system load and software versions that affect the results. */
 export async function describeBenchmarkEnvironment(): Promise<Record<string, string>> {
-  const sdk = JSON.parse(readFileSync(require.resolve("@pulumi/pulumi/package.json"), "utf8")) as { version: string };
+  const sdk = JSON.parse(readFileSync(new URL(import.meta.resolve("@pulumi/pulumi/package.json")), "utf8")) as {
+    version: string;
+  };
   return {
     date: new Date().toISOString().slice(0, 10),
     commit: (await execOrThrow("git", ["-C", ROOT, "rev-parse", "--short", "HEAD"])).trim(),

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createPrivateFolder } from "../../clients/privateFolder.ts";
-import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../clients/project.ts";
+import { PACKAGE_ROOT } from "../../clients/project.ts";
 import { stubFleet } from "../harness/stubFleet.ts";
 
 const ACTIONS = ["preview", "up", "verify"];
@@ -26,12 +26,12 @@ async function measureRollout(count: number, parallel?: number): Promise<{ secon
   const loop = stacks.flatMap((stack) =>
     ACTIONS.map((action) => `./pulumi ${action} --stack ${stack} --event-log events`),
   );
-  const script = `require(${JSON.stringify(join(PACKAGE_ROOT, "cli", "commands", "fleet"))})
+  const script = `require(${JSON.stringify(join(PACKAGE_ROOT, "commands/fleet/command.ts"))})
     .runFleetCommand(...${JSON.stringify([project, { parallel, yes: true }, ["up"]])}).then(process.exit)`;
   const options = { cwd: project.folder, stdio: "ignore", detached: true } as const;
   const start = performance.now();
   const child = parallel
-    ? spawn(process.execPath, ["-r", TYPESCRIPT_LOADER, "-e", script], options)
+    ? spawn(process.execPath, ["-e", script], options)
     : spawn("sh", ["-ec", loop.join("\n")], options);
   let peakKib = 0;
   const timer = setInterval(() => (peakKib = Math.max(peakKib, readSessionMemoryKib(String(child.pid)))), 100);

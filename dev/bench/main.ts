@@ -6,7 +6,11 @@ import { measureClusterCreation } from "./build.ts";
 import { describeBenchmarkEnvironment } from "./facts.ts";
 import { measurePlanAndRenderTime, type PlanBenchmarkResult } from "./plan.ts";
 import { measurePulumiPreview, type PreviewBenchmarkResult } from "./preview.ts";
-import { DEPLOYMENT_BENCHMARK_CASES, type PulumiAndAnsibleTimings, PulumiVersusAnsibleBenchmark } from "./push/compare.ts";
+import {
+  DEPLOYMENT_BENCHMARK_CASES,
+  type PulumiAndAnsibleTimings,
+  PulumiVersusAnsibleBenchmark,
+} from "./push/compare.ts";
 import { formatMedianAndRange, computeMinMedianMax, formatMarkdownTable } from "./report.ts";
 import { MIN_CLUSTER_SIZE } from "./stack.ts";
 import { toJson } from "./toJson.ts";

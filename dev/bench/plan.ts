@@ -30,7 +30,7 @@ export async function measurePlanAndRenderTime(servers: number, runs: number): P
     );
     const cold: number[] = [];
     for (let k = 0; k < runs; k++) {
-      cold.push(Number(await execOrThrow(process.execPath, ["--import", "tsx", import.meta.filename, file], { cwd: ROOT })));
+      cold.push(Number(await execOrThrow(process.execPath, [import.meta.filename, file], { cwd: ROOT })));
     }
     const characters = planAndRender(file).characters;
     const warm = Array.from({ length: runs }, () => planAndRender(file).milliseconds);
@@ -51,4 +51,4 @@ function planAndRender(file: string): { milliseconds: number; characters: number
   return { milliseconds, characters: bundles.reduce((sum, text) => sum + text.length, 0) };
 }
 
-if (require.main === module) console.log(planAndRender(process.argv[2]!).milliseconds);
+if (import.meta.main) console.log(planAndRender(process.argv[2]!).milliseconds);

@@ -4,7 +4,12 @@ import type { Plan } from "../../core/plan/plan.ts";
 import { APPLICATIONS } from "../../test/machines/serving/harness/applications.ts";
 import { type ClusterSettings, renderCluster } from "../../test/machines/serving/harness/renderCluster.ts";
 import { RELEASE_WITHOUT_PROXY, renderWithRelease } from "../../test/machines/serving/harness/renderWithRelease.ts";
-import { buildServingStack, ServingCluster, SITE_URL, WORKERS } from "../../test/machines/serving/harness/servingCluster.ts";
+import {
+  buildServingStack,
+  ServingCluster,
+  SITE_URL,
+  WORKERS,
+} from "../../test/machines/serving/harness/servingCluster.ts";
 import { describeBenchmarkEnvironment } from "./facts.ts";
 import { HAND_WRITTEN_LOGGING } from "./handWrittenLogging.ts";
 import { computeMinMedianMax, formatMarkdownTable, formatMedianAndRange } from "./report.ts";

@@ -24,8 +24,10 @@ export class LabCluster {
   readonly loadBalancers: string[];
   readonly databases: string[];
   readonly appServers: string[];
+  readonly facts: LabClusterOptions;
 
-  constructor(readonly facts: LabClusterOptions) {
+  constructor(facts: LabClusterOptions) {
+    this.facts = facts;
     this.lab = new Lab(facts.project);
     const { project, datacenters = ["dc1", "dc2", "dc3"] } = facts;
     this.loadBalancers = datacenters.map((name) => `${project}-lb-${name}`);

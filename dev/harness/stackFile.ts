@@ -3,7 +3,11 @@ import { isMap, isScalar, isSeq, parseDocument, type Document, type Pair } from 
 
 /** Edits a stack file while preserving its comments and layout. */
 export class StackFile {
-  private constructor(private readonly document: Document) {}
+  private readonly document: Document;
+
+  private constructor(document: Document) {
+    this.document = document;
+  }
 
   static read(path: string): StackFile {
     return new StackFile(parseDocument(readFileSync(path, "utf8")));

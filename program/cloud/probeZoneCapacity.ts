@@ -92,13 +92,17 @@ function capacityProbeFailedProblem({ planned, peersInZone: neighbors }: ZoneMov
 class CapacityProber {
   /** The IDs of the servers that Nova has confirmed, and that it has not yet been asked to delete. */
   private readonly createdIds: string[] = [];
+  private readonly session: CloudSession;
+  private readonly clusterName: string;
+  private readonly pause: number;
+  private readonly stopped: AbortSignal;
 
-  constructor(
-    private readonly session: CloudSession,
-    private readonly clusterName: string,
-    private readonly pause: number,
-    private readonly stopped: AbortSignal,
-  ) {}
+  constructor(session: CloudSession, clusterName: string, pause: number, stopped: AbortSignal) {
+    this.session = session;
+    this.clusterName = clusterName;
+    this.pause = pause;
+    this.stopped = stopped;
+  }
 
   static async start(...args: ConstructorParameters<typeof CapacityProber>): Promise<CapacityProber> {
     const prober = new CapacityProber(...args);

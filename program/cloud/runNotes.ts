@@ -18,12 +18,20 @@ type NovaServerWithDescription = NovaServer & { description?: string | null };
  * the only thing that such states share.
  */
 export class RunNotes {
+  private readonly session: CloudSession;
+  private readonly servers: readonly NovaServerWithDescription[];
+  /** The error message for each existing server whose description could not be read. */
+  readonly readErrors: readonly string[];
+
   private constructor(
-    private readonly session: CloudSession,
-    private readonly servers: readonly NovaServerWithDescription[],
-    /** The error message for each existing server whose description could not be read. */
-    readonly readErrors: readonly string[],
-  ) {}
+    session: CloudSession,
+    servers: readonly NovaServerWithDescription[],
+    readErrors: readonly string[],
+  ) {
+    this.session = session;
+    this.servers = servers;
+    this.readErrors = readErrors;
+  }
 
   /**
    * Reads the deployment records from the servers' Nova descriptions.

@@ -3,7 +3,6 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../clients/lab/paths.ts";
-import { TYPESCRIPT_LOADER } from "../../clients/project.ts";
 import { until } from "../../clients/poll.ts";
 import { validate } from "../../core/config/validate.ts";
 import { checkBackendOptions } from "../../core/tiers/balancer/plan/lint/backendOptions.ts";
@@ -144,9 +143,7 @@ for (const release of TESTABLE_RELEASES)
         tree.write("/etc/resolv.conf", "nameserver 127.0.0.1\n");
         tree.write("/server.pem", SERVER_PEM);
         const script = `${join(import.meta.dirname, "harness/protocolServers.ts")} ${tree.hostPath("/server.pem")}`;
-        const [file, ...args] = enter(
-          `cd ${ROOT}; exec ${process.execPath} --require '${TYPESCRIPT_LOADER}' ${script} ${FIRST} ${SECOND} ${LOOPBACK}`,
-        );
+        const [file, ...args] = enter(`cd ${ROOT}; exec ${process.execPath} ${script} ${FIRST} ${SECOND} ${LOOPBACK}`);
         return [spawn(file!, args, { stdio: ["ignore", "inherit", "inherit"] })];
       });
       for (const address of [OFFICE, BLOCKED, PROXY, OFFICE6, BLOCKED6])
@@ -230,8 +227,8 @@ for (const release of TESTABLE_RELEASES)
       const [socket, config] = ["/run/haproxy/admin.sock", "/etc/haproxy/haproxy.cfg"].map((path) =>
         sandbox.tree.hostPath(path),
       );
-      const state = sandbox.run(`cd ${ROOT}/core/push; STATE=/nonexistent; . balancer/haproxy-state.sh
-        sh push/ask.sh unix ${socket} 'show servers state' | render_server_state - ${config}`);
+      const state = sandbox.run(`cd ${ROOT}/core; STATE=/nonexistent; . tiers/balancer/server/haproxy-state.sh
+        sh push/server/ask.sh unix ${socket} 'show servers state' | render_server_state - ${config}`);
       assert.match(state, / named 1 named-1 198\.51\.100\.3\d 2 0 /);
       assert.doesNotMatch(state, /unchecked/);
     });

@@ -8,7 +8,7 @@ import { until } from "../../clients/poll.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 import { OverlayRoot } from "./harness/overlayRoot.ts";
 
-const BALANCER = join(ROOT, "core", "scripts", "balancer");
+const BALANCER = join(ROOT, "core/tiers/balancer/server");
 
 /** With a check interval of an hour, each server fails at most one of the three checks that would mark it as down. */
 const HAPROXY = `global
@@ -44,7 +44,7 @@ describe("HAProxy starts with exactly those servers drained that an operator has
       after(() => tree.remove());
       mkdirSync(tree.hostPath("/run/haproxy"), { recursive: true });
       tree.write("/etc/haproxy/haproxy.cfg", HAPROXY);
-      tree.write("/here/ask.sh", readFileSync(join(ROOT, "core", "scripts", "push", "ask.pl"), "utf8"), 0o755);
+      tree.write("/here/ask.sh", readFileSync(join(ROOT, "core/push/server/ask.pl"), "utf8"), 0o755);
       tree.write("/var/lib/ha-cluster/drained", ["app2", "db1", "gone"].map((name) => `${name} now ann -\n`).join(""));
       const places = {
         STATE: tree.hostPath("/var/lib/ha-cluster"),

@@ -12,7 +12,7 @@ import type { Daemon } from "./harness/daemon.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 import { OverlayRoot } from "./harness/overlayRoot.ts";
 
-const SCRIPTS_FOLDER = join(ROOT, "core", "scripts");
+const SCRIPTS_FOLDER = join(ROOT, "core");
 
 /** Keeps every connection waiting for a request, so that an old worker with a connection does not exit. */
 const HAPROXY = `global
@@ -46,7 +46,7 @@ describe("the load balancer scripts detect a reload in each OS release's daemons
 
       test("haproxy", async (context) => {
         tree.write("/etc/haproxy/haproxy.cfg", HAPROXY);
-        tree.write("/here/ask.sh", readFileSync(join(SCRIPTS_FOLDER, "push", "ask.pl"), "utf8"), 0o755);
+        tree.write("/here/ask.sh", readFileSync(join(SCRIPTS_FOLDER, "push/server/ask.pl"), "utf8"), 0o755);
         const daemon = tree.start("haproxy -W -S /run/haproxy-master.sock -f /etc/haproxy/haproxy.cfg");
         try {
           await assertHaproxyReloadDetection(tree, daemon, context);
@@ -176,7 +176,12 @@ function callHaproxyScript(tree: OverlayRoot, call: string): ShellOutput {
     HERE: tree.hostPath("/here"),
   };
   const set = Object.entries(places).map(([name, value]) => `${name}=${value}`);
-  return shell([sourceCommand("push/common.sh"), sourceCommand("balancer/haproxy.sh"), ...set, call]);
+  return shell([
+    sourceCommand("push/server/common.sh"),
+    sourceCommand("tiers/balancer/server/haproxy.sh"),
+    ...set,
+    call,
+  ]);
 }
 
 /** Returns 0 if keepalived.sh recognizes a completed reload in the given log output, and 1 otherwise. */
@@ -184,7 +189,7 @@ function detectKeepalivedReload(logOutput: string): number {
   const { status } = shell(
     [
       "RUN=/run/ha-cluster",
-      sourceCommand("balancer/keepalived.sh"),
+      sourceCommand("tiers/balancer/server/keepalived.sh"),
       "journal_after() { cat; }",
       "is_keepalived_reload_complete any",
     ],

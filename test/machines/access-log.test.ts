@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { exec, execOrThrow } from "../../clients/exec.ts";
 import { until } from "../../clients/poll.ts";
-import { TYPESCRIPT_LOADER } from "../../clients/project.ts";
 import type { SshAccess } from "../../clients/pulumi/sshAccess.ts";
 import { ACCESS_LOG_FOLDER, ACCESS_LOG_SERVICE } from "../../core/tiers/balancer/plan/accessLog.ts";
 import { DerivedSecrets } from "../../core/secrets/derive.ts";
@@ -94,7 +93,7 @@ async function findActiveBalancer(): Promise<Machine> {
 }
 
 function buildLogsCommand(options: AccessLogOptions): [string, string[]] {
-  const script = ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "harness/appClient.ts")];
+  const script = [join(import.meta.dirname, "harness/appClient.ts")];
   return client.wrapCommand(process.execPath, ...script, folder.path, JSON.stringify({ ...options, requests: true }));
 }
 

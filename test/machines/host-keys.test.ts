@@ -10,7 +10,7 @@ import { sshFingerprint } from "../../core/secrets/openssh.ts";
 import type { Machine } from "./harness/machine.ts";
 import { Site } from "./harness/site.ts";
 
-const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "host-key.sh"), "utf8");
+const SCRIPT = readFileSync(join(ROOT, "core/push/on-demand/host-key.sh"), "utf8");
 const SECRETS = new DerivedSecrets("of-the-tests-9xQ7-32-long-Lm4P-fGh2");
 const HOST = "127.0.0.1";
 
@@ -132,14 +132,10 @@ describe("SSH host key rotation", () => {
         ...changes,
       };
       const call = `require("./components/machines/replaceFirstHostKey.ts").replaceFirstHostKey(${JSON.stringify(newcomer)}, { seconds: ${seconds} })`;
-      const { stdout, stderr } = await exec(
-        "ip",
-        ["netns", "exec", machine.namespace, process.execPath, "--require", "tsx/cjs"],
-        {
-          cwd: ROOT,
-          input: `${call}.catch(({ message }) => console.log(message))`,
-        },
-      );
+      const { stdout, stderr } = await exec("ip", ["netns", "exec", machine.namespace, process.execPath], {
+        cwd: ROOT,
+        input: `${call}.catch(({ message }) => console.log(message))`,
+      });
       return stdout + stderr;
     }
 

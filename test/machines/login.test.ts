@@ -8,8 +8,8 @@ import type { KeyPair } from "../../core/secrets/openssh.ts";
 import type { Machine } from "./harness/machine.ts";
 import { Site } from "./harness/site.ts";
 
-const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "login.sh"), "utf8");
-const REVOKE_SCRIPT_PATH = join(ROOT, "core", "scripts", "login", "forget.sh");
+const SCRIPT = readFileSync(join(ROOT, "core/push/on-demand/login.sh"), "utf8");
+const REVOKE_SCRIPT_PATH = join(ROOT, "core/push/on-demand/forget.sh");
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f cluster";
 const OTHER_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8eHRwbGhkYFxYVFBMSERAPDg0MCwoJCAcGBQQDAgEA somebody";
 

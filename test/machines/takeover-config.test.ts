@@ -22,7 +22,7 @@ let site: Site;
 let machine: Machine;
 
 async function readConfig(): Promise<HostConfig> {
-  const script = readScript(join(ROOT, "core", "scripts", "preflight", "load-balancer-config.sh"));
+  const script = readScript(join(ROOT, "core/hosts/on-demand/load-balancer-config.sh"));
   const { code, stdout, stderr } = await machine.run("sh", script);
   assert.deepEqual([code, stderr], [0, ""]);
   return parseHostConfig(stdout)!;

@@ -16,12 +16,11 @@ const WEBHOOK_SERVER = `require("http").createServer(async (request, response) =
 export class RecordingReceivers {
   private readonly output = { mail: "", webhook: "" };
   private readonly processes: ChildProcess[];
+  private readonly address: string;
 
   /** @param wrap makes a command run in the network namespace that has `address` */
-  constructor(
-    private readonly address: string,
-    wrap: (...command: string[]) => [string, string[]],
-  ) {
+  constructor(address: string, wrap: (...command: string[]) => [string, string[]]) {
+    this.address = address;
     const start = (name: "mail" | "webhook", ...command: string[]): ChildProcess => {
       const child = spawn(...wrap(...command), { stdio: ["ignore", "pipe", "inherit"] });
       child.stdout.on("data", (chunk: Buffer) => (this.output[name] += chunk.toString()));

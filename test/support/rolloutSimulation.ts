@@ -56,8 +56,10 @@ export class SimulatedCluster {
   /** The rollout record that the latest run saved in the state. */
   private rolloutRecord: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
   private lastFinishedRollout = 1;
+  private readonly built: Plan;
 
-  constructor(private readonly built: Plan) {
+  constructor(built: Plan) {
+    this.built = built;
     const all = stateOf(built);
     this.others = all.filter(({ urn }) => !/-(scripts|config)$/.test(urn));
     const scripts = { create: `sh # as ${built.sshUser}`, stdin: scriptInstallerFor(INITIAL_SETTINGS) };

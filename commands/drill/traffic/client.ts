@@ -17,8 +17,10 @@ class TrafficClient {
   private ended = false;
   private readonly startedAt = performance.now();
   private readonly tlsContexts: (SecureContext | undefined)[];
+  private readonly config: TrafficClientConfig;
 
-  constructor(private readonly config: TrafficClientConfig) {
+  constructor(config: TrafficClientConfig) {
+    this.config = config;
     // Create each TLS context once, because parsing the certificates costs more than a handshake.
     this.tlsContexts = config.targets.map(({ url, ca }) =>
       url.startsWith("https:") ? createSecureContext(ca === undefined ? {} : { ca }) : undefined,

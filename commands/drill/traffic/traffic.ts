@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { IS_INSTALLED_PACKAGE, TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { IS_INSTALLED_PACKAGE } from "../../../clients/project.ts";
 import type { RequestAttempt } from "./gap.ts";
 import type { RequestResultBatch, TrafficClientConfig } from "./protocol.ts";
 
@@ -35,10 +35,7 @@ export interface TrafficOptions {
   via?: (...command: string[]) => [file: string, args: string[]];
 }
 
-/** The Node.js arguments that start the load generator: compiled in the installed package, otherwise from source. */
-const LOAD_GENERATOR_ARGUMENTS = IS_INSTALLED_PACKAGE
-  ? [join(import.meta.dirname, "client.js")]
-  : ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "client.ts")];
+const LOAD_GENERATOR = join(import.meta.dirname, IS_INSTALLED_PACKAGE ? "client.js" : "client.ts");
 
 /**
  * Generates continuous traffic from a child process. Each request uses a new connection without TLS resumption, and is
@@ -54,11 +51,13 @@ export class Traffic {
   private readonly child: ChildProcessByStdio<Writable, Readable, null>;
   private readonly closed: Promise<void>;
   private stopped = false;
+  readonly targets: readonly TrafficTarget[];
 
   private constructor(
-    readonly targets: readonly TrafficTarget[],
+    targets: readonly TrafficTarget[],
     { perSecond, timeout = 800, via = (file, ...args) => [file, args] }: TrafficOptions,
   ) {
+    this.targets = targets;
     this.consecutiveSuccesses = targets.map(() => 0);
     const clientConfig: TrafficClientConfig = {
       targets: targets.map(({ url, caFile, servername, host, status = 200, statusPattern, contains }) => ({
@@ -73,7 +72,7 @@ export class Traffic {
       perSecond,
       timeout,
     };
-    const [file, args] = via(process.execPath, ...LOAD_GENERATOR_ARGUMENTS, JSON.stringify(clientConfig));
+    const [file, args] = via(process.execPath, LOAD_GENERATOR, JSON.stringify(clientConfig));
     // The load generator exits when its stdin closes, so it never outlives this process, even after a kill.
     this.child = spawn(file, args, {
       stdio: ["pipe", "pipe", "inherit"],

@@ -44,7 +44,7 @@ export async function readLoadBalancerOverSsh(
   ];
   const args = [...(configFile === undefined ? [] : ["-F", configFile]), ...options, "--", destination];
   const input = ["describe-host.sh", "load-balancer-config.sh"]
-    .map((name) => readScript(join(PACKAGE_ROOT, "core", "scripts", "preflight", name)))
+    .map((name) => readScript(join(PACKAGE_ROOT, "core/hosts/on-demand", name)))
     .join("");
   const { code, stdout, stderr } = await exec("ssh", [...args, "sudo -n sh"], { input });
   const config = code === 0 ? parseHostConfig(stdout) : undefined;

@@ -27,7 +27,8 @@ const INSPECTION_TIMEOUT_SECONDS = 90;
 /** The time limit for storage servers and their clients, whose inspection may wait for Pacemaker or NFS. */
 const STORAGE_INSPECTION_TIMEOUT_SECONDS = 240;
 
-const SERVER_SCRIPTS_FOLDER = join(import.meta.dirname, "../../../core/push");
+const INSPECT_FOLDER = join(import.meta.dirname, "../inspect");
+const ASK_SCRIPT = join(import.meta.dirname, "../../../core/push/server/ask.pl");
 
 /** `status` leaves out the facts that only the drift checks need, such as files and packages. */
 type InspectionScope = "full" | "status";
@@ -102,11 +103,11 @@ export function buildInspectionScript(machine: DeployedMachine, scope: Inspectio
   });
   const units = listDaemons(machine).map(({ unit }) => unit);
   const engine = detectDeployedDatabaseEngine(machine.files)?.name;
-  const roleScript = join(SERVER_SCRIPTS_FOLDER, "inspect", `${machine.role}.sh`);
+  const roleScript = join(INSPECT_FOLDER, `${machine.role}.sh`);
   return [
     `show_addresses() { ${SHOW_ADDRESSES_COMMAND}; }`,
     `status_lines() { ${STATUS_LINE_FILTER}; }`,
-    `ASK_PL_SOURCE=${quoteForShell(readScript(join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl")))}`,
+    `ASK_PL_SOURCE=${quoteForShell(readScript(ASK_SCRIPT))}`,
     `export STATUS_ONLY=${scope === "status" ? "yes" : ""}`,
     `SYSCTLS=${quoteForShell([...getDeployedSysctls(machine).keys()].join(" "))}`,
     `UNITS=${quoteForShell(units.join(" "))}`,
@@ -114,7 +115,7 @@ export function buildInspectionScript(machine: DeployedMachine, scope: Inspectio
     `NFS_MOUNT_POINT=${hasSharedFolders(machine) ? SHARED_MOUNT_POINT : ""}`,
     `EXPECTED_FILES=${quoteForShell(wanted.join("\n"))}`,
     `DATABASE_INSPECT_SCRIPT=${quoteForShell(engine === undefined ? "" : readScript(onDemandScriptPath(engine, "inspect.sh")))}`,
-    readScript(join(SERVER_SCRIPTS_FOLDER, "inspect", "inspect.sh")),
+    readScript(join(INSPECT_FOLDER, "inspect.sh")),
     existsSync(roleScript) ? readScript(roleScript) : "",
     "print_sections\n",
   ].join("\n");

@@ -9,7 +9,11 @@ import { listRequiredLuaFiles } from "../../tiers/balancer/render/requestQueue.t
 import { renderCheckerFiles } from "../../tiers/balancer/render/checker.ts";
 import { renderCertificateLists } from "../../tiers/balancer/render/haproxy.ts";
 import { VRRP_PASSWORD_FILE } from "../../tiers/balancer/render/keepalived.ts";
-import { loadBalancerInterfaceStanzas, renderInterfaceAddressList, renderInterfaceStanzas } from "../../push/render/network.ts";
+import {
+  loadBalancerInterfaceStanzas,
+  renderInterfaceAddressList,
+  renderInterfaceStanzas,
+} from "../../push/render/network.ts";
 import { listCredentialPaths, renderBackendFiles } from "../../tiers/balancer/render/backendOptions.ts";
 import { renderOwnConfigFiles, renderOwnSecretFiles } from "./ownConfig.ts";
 

@@ -3,12 +3,21 @@ import { renderAccessLogUnits } from "../../tiers/balancer/render/accessLog.ts";
 import { renderAcmeFiles } from "../../tiers/balancer/render/acme.ts";
 import type { Plan, PlannedLoadBalancer, PlannedServer } from "../../plan/plan.ts";
 import { type ConfigFile, file, secretFile, PINNED_PACKAGES_PATH } from "../../base/file.ts";
-import { renderSandboxDropIn, HAPROXY_SANDBOX_OVERRIDES, KEEPALIVED_SANDBOX_OVERRIDES } from "../../base/confinement.ts";
+import {
+  renderSandboxDropIn,
+  HAPROXY_SANDBOX_OVERRIDES,
+  KEEPALIVED_SANDBOX_OVERRIDES,
+} from "../../base/confinement.ts";
 import { renderCheckerFiles } from "../../tiers/balancer/render/checker.ts";
 import { renderDeployJumpFiles } from "../../tiers/app/render/deployKeys.ts";
 import { renderHostIpv6Files, selectExistingHostFiles } from "../../hosts/render/existing.ts";
 import { renderCertificateLists, renderHaproxy } from "../../tiers/balancer/render/haproxy.ts";
-import { VRRP_PASSWORD_FILE, renderKeepalived, renderKeepalivedDropIn, renderVrrpPassword } from "../../tiers/balancer/render/keepalived.ts";
+import {
+  VRRP_PASSWORD_FILE,
+  renderKeepalived,
+  renderKeepalivedDropIn,
+  renderVrrpPassword,
+} from "../../tiers/balancer/render/keepalived.ts";
 import { LOAD_BALANCER_SYSCTLS, renderPingTargets, renderVips } from "./network.ts";
 import { renderListenerProbeList } from "../../tiers/balancer/render/probes.ts";
 import { BOOT_ROLLBACK_UNIT } from "../../tiers/balancer/render/recoverService.ts";

@@ -1,7 +1,15 @@
 import { z } from "zod";
 import { bootVolumeSchema } from "../../base/bootVolume.ts";
 import type { StackKeyEffect } from "../../base/effect.ts";
-import { docs, fieldDescriptions, flavorSchema, imageSchema, portSchema, text, wholeNumber } from "../../base/fields.ts";
+import {
+  docs,
+  fieldDescriptions,
+  flavorSchema,
+  imageSchema,
+  portSchema,
+  text,
+  wholeNumber,
+} from "../../base/fields.ts";
 import { MAX_DATABASE_IDLE_SECONDS } from "./cluster.ts";
 import { DATABASE_ENGINES } from "./engines.ts";
 import { serverSettingsSchema } from "./serverSettings.ts";

@@ -1,6 +1,12 @@
 import { type ConfigFile, file, secretFile } from "../../base/file.ts";
 import { HEARTBEAT_ALERT, MONITORING_DIR, TEST_ALERT } from "./monitoring.ts";
-import { type AlertReceivers, type EmailReceiver, INTEGRATIONS, listReceivers, type ReceiverName } from "./receivers.ts";
+import {
+  type AlertReceivers,
+  type EmailReceiver,
+  INTEGRATIONS,
+  listReceivers,
+  type ReceiverName,
+} from "./receivers.ts";
 
 export const ALERTMANAGER_CONFIG_FILE = "/etc/ha-cluster/secrets/alertmanager.json";
 

@@ -6,7 +6,7 @@ import { exec, execOrThrow } from "../../../clients/exec.ts";
 import { type BenchmarkServer, type BenchmarkInventory, writeFileTree } from "./files.ts";
 import { type ConfigVariant, applyConfigVariant } from "./variant.ts";
 
-const PUSH_BENCH_DIRECTORY = join(ROOT, "bench", "push");
+const PUSH_BENCH_DIRECTORY = join(ROOT, "dev/bench/push");
 const INVENTORY_GROUP_BY_ROLE = {
   "load-balancer": "load_balancers",
   database: "databases",
@@ -18,18 +18,22 @@ const INVENTORY_GROUP_BY_ROLE = {
 
 /** Runs ansible-playbook with a generated virtualenv, inventory, SSH configuration and server files. */
 export class AnsibleRunner {
-  private constructor(
-    private readonly bin: string,
-    private readonly folder: string,
-    private readonly targets: BenchmarkInventory,
-  ) {}
+  private readonly bin: string;
+  private readonly folder: string;
+  private readonly targets: BenchmarkInventory;
+
+  private constructor(bin: string, folder: string, targets: BenchmarkInventory) {
+    this.bin = bin;
+    this.folder = folder;
+    this.targets = targets;
+  }
 
   static async open(targets: BenchmarkInventory, variants: readonly ConfigVariant[]): Promise<AnsibleRunner> {
     const environment = await execOrThrow(
       "/usr/bin/python3",
       ["-m", "cloudlab.install", join(PUSH_BENCH_DIRECTORY, "requirements.txt")],
       {
-        env: { ...process.env, PYTHONPATH: join(ROOT, "lab") },
+        env: { ...process.env, PYTHONPATH: join(ROOT, "dev/lab") },
       },
     );
     const ansible = new AnsibleRunner(

@@ -34,16 +34,21 @@ export const DEPLOYMENT_BENCHMARK_CASES: readonly DeploymentBenchmarkCase[] = [
   { name: "no change", variant: "base" },
 ];
 
-const PULUMI_PROJECT_FOLDER = join(ROOT, "bench", "push", "project");
+const PULUMI_PROJECT_FOLDER = join(ROOT, "dev/bench/push/project");
 
 /** Compares how long `pulumi up` and Ansible take to apply the same change to a stack in the lab cloud. */
 export class PulumiVersusAnsibleBenchmark {
-  private constructor(
-    private readonly stack: Stack,
-    private readonly fleet: Fleet,
-    private readonly targets: BenchmarkInventory,
-    private readonly ansible: AnsibleRunner,
-  ) {}
+  private readonly stack: Stack;
+  private readonly fleet: Fleet;
+  private readonly targets: BenchmarkInventory;
+  private readonly ansible: AnsibleRunner;
+
+  private constructor(stack: Stack, fleet: Fleet, targets: BenchmarkInventory, ansible: AnsibleRunner) {
+    this.stack = stack;
+    this.fleet = fleet;
+    this.targets = targets;
+    this.ansible = ansible;
+  }
 
   /** Deploys the cluster, or updates an existing one to match the checkout. */
   static async open(name: "dev" | "test", configFile: string): Promise<PulumiVersusAnsibleBenchmark> {

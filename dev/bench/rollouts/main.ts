@@ -37,12 +37,16 @@ const cluster = new LabCluster({
 
 /** Opens the dev stack with modified copies of its stack file. */
 class DevStackFactory {
-  private constructor(
-    private readonly folder: string,
-    private readonly material: RolloutStepInputs,
-    /** A CA file with every TLS certificate that the benchmark deploys, for the test client to trust. */
-    readonly caFile: string,
-  ) {}
+  private readonly folder: string;
+  private readonly material: RolloutStepInputs;
+  /** A CA file with every TLS certificate that the benchmark deploys, for the test client to trust. */
+  readonly caFile: string;
+
+  private constructor(folder: string, material: RolloutStepInputs, caFile: string) {
+    this.folder = folder;
+    this.material = material;
+    this.caFile = caFile;
+  }
 
   static async open(folder: string): Promise<DevStackFactory> {
     const { certificate, privateKey } = await createSelfSignedCertificate(folder);

@@ -17,7 +17,7 @@ export interface PulumiUpBenchmarkResult {
   state: number;
 }
 
-const PULUMI_PROJECT_FOLDER = join(ROOT, "bench", "up", "project");
+const PULUMI_PROJECT_FOLDER = join(ROOT, "dev/bench/up/project");
 
 /**
  * Times the first `pulumi up` with stub providers that finish instantly. This measures Pulumi's own overhead, which is
@@ -68,7 +68,6 @@ export function stateFileSize({ options: { state, name } }: Stack): number {
 
 /** Creates a Pulumi home directory in which {@link ./plugin.ts} is installed as the openstack and command plugins. */
 function installStubProviders(home: string): string {
-  const tsx = require.resolve("tsx");
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
     dependencies: Record<string, string>;
   };
@@ -76,10 +75,7 @@ function installStubProviders(home: string): string {
     const folder = join(home, "plugins", `resource-${name}-v${dependencies[`@pulumi/${name}`]!}`);
     mkdirSync(folder, { recursive: true });
     const program = join(folder, `pulumi-resource-${name}`);
-    writeFileSync(
-      program,
-      `#!/bin/sh\nexec '${process.execPath}' --import '${tsx}' '${join(import.meta.dirname, "plugin.ts")}' "$@"\n`,
-    );
+    writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${join(import.meta.dirname, "plugin.ts")}' "$@"\n`);
     chmodSync(program, 0o755);
   }
   return home;

@@ -2,11 +2,11 @@
 # npm run demo: prepares this machine, builds a dual-stack cluster and shows that it survives losing a load balancer.
 set -euo pipefail
 # shellcheck source=dev/setup.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../cli/setup.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../setup.sh"
 
 require_root
 started_at=$SECONDS
 prepare_machine
 echo "toolchain, packages and cloud are ready after $((SECONDS - started_at)) s"
 cd "$root"
-exec node --import tsx dev/harness/demo/demo.ts
+exec node dev/harness/demo/demo.ts

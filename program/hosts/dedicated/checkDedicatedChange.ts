@@ -1,7 +1,11 @@
 import { type Change, computeClusterChange, type OperatorOverrides } from "../../../core/diff/change.ts";
 import { checkDiff } from "../../../core/diff/checkDiff.ts";
 import { checkPasswordRotation } from "../../../core/diff/checks/secrets.ts";
-import { checkHostKeysRecorded, checkHostKeysUnchanged, warnUnusedHostKeys } from "../../../core/hosts/diff/dedicatedHosts.ts";
+import {
+  checkHostKeysRecorded,
+  checkHostKeysUnchanged,
+  warnUnusedHostKeys,
+} from "../../../core/hosts/diff/dedicatedHosts.ts";
 import type { DedicatedHostsPlan } from "../../../core/plan/plan.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import { checkRunHistory, type DeploymentHistoryCheck } from "../../checks/runHistory.ts";

@@ -16,7 +16,7 @@ export const STORAGE_HOST_CHECKS: NewHostCheck[] = [
   {
     buildScript: ({ volume }) =>
       volume?.disk &&
-      `set -- ${formatDiskArguments(volume.disk, volume.size)}\n${readScript(join(TIER_FOLDER, "node/check-disk.sh"))}`,
+      `set -- ${formatDiskArguments(volume.disk, volume.size)}\n${readScript(join(TIER_FOLDER, "server/check-disk.sh"))}`,
     judge: (output, { hostname }) => parseProblems("storage.disk", hostname, output),
   },
 ];

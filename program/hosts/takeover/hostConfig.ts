@@ -3,9 +3,7 @@ import { readScript } from "../../../core/push/readNodeFiles.ts";
 import type { SshClient } from "../../../clients/ssh/sshClient.ts";
 import type { ConfigLine } from "../../../core/base/configLine.ts";
 
-const READ_CONFIG_SCRIPT_PATH = join(
-  import.meta.dirname, "../../../core/hosts/on-demand/load-balancer-config.sh",
-);
+const READ_CONFIG_SCRIPT_PATH = join(import.meta.dirname, "../../../core/hosts/on-demand/load-balancer-config.sh");
 
 /**
  * A host's hand-written HAProxy and keepalived configuration, including passwords. Empty on a host that ha-cluster

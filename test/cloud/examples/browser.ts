@@ -5,10 +5,13 @@ export const HOST = "www.example.com";
 
 /** A visitor with cookies, who reaches the site over HTTPS at one VIP. */
 export class Browser {
-  constructor(
-    private readonly lab: Lab,
-    private readonly options: { vip: string; caFile: string; cookieFile: string },
-  ) {}
+  private readonly lab: Lab;
+  private readonly options: { vip: string; caFile: string; cookieFile: string };
+
+  constructor(lab: Lab, options: { vip: string; caFile: string; cookieFile: string }) {
+    this.lab = lab;
+    this.options = options;
+  }
 
   async request(path: string, ...curlArguments: string[]): Promise<{ status: number; body: string }> {
     const { vip, caFile, cookieFile } = this.options;

@@ -7,7 +7,7 @@ import { exportStackState, parseStateResources } from "../../../clients/pulumi/d
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { execOrThrow } from "../../../clients/exec.ts";
 import type { ClusterStatus } from "../../../commands/status/status.ts";
-import { devDependencies } from "../../../package.json";
+import manifest from "../../../package.json" with { type: "json" };
 import { installPackage, packTarball, runInstalled } from "../../daemons/pulumi/install.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { Tenant, TENANT_VIP, tenantStackFile } from "../harness/tenant.ts";
@@ -40,7 +40,7 @@ new command.local.Command("dns", { create: pulumi.interpolate\`echo \${cluster.v
 `;
 
 before(async () => {
-  const others = ["@pulumi/pulumi@latest", `typescript@${devDependencies.typescript}`];
+  const others = ["@pulumi/pulumi@latest", `typescript@${manifest.devDependencies.typescript}`];
   await installPackage(await packTarball(folder.path), project, ...others);
   await tenant.create();
 });

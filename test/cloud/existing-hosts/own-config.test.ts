@@ -91,7 +91,7 @@ describe("adopting a hand-built pair with its own configuration", () => {
   }
   const pulumi = (...args: string[]) => stack.pulumi([...args, ...stackArgs]);
   const cli = (...args: string[]) =>
-    exec(process.execPath, [join(ROOT, "cli", "bin.js"), ...args], {
+    exec(process.execPath, [join(ROOT, "commands/bin.js"), ...args], {
       cwd: folder.path,
       env: { ...process.env, PULUMI_BACKEND_URL: `file://${folder.path}`, PULUMI_CONFIG_PASSPHRASE: LAB_PASSPHRASE },
     });

@@ -19,12 +19,13 @@ export class MemberProject {
   /** Exists if {@link open} turned provider mode on. */
   private readonly modeMarker: string;
   private stack!: Stack;
+  readonly name: string;
+  readonly folder: string;
 
   /** @param folder holds the stack file and the state, with which a later test file can continue */
-  constructor(
-    readonly name: string,
-    readonly folder = temporaryFolder().path,
-  ) {
+  constructor(name: string, folder = temporaryFolder().path) {
+    this.name = name;
+    this.folder = folder;
     this.configFile = join(folder, `Pulumi.${name}.yaml`);
     this.modeMarker = join(folder, "started-provider-mode");
   }
@@ -76,7 +77,7 @@ export class MemberProject {
   tryCli(command: string, ...args: string[]): Promise<ExecResult> {
     const selection = ["--stack", this.name, ...(command === "init" ? [] : ["--config-file", this.configFile])];
     const options = { ...COMMAND_OPTIONS, cwd: this.folder, env: this.stack.env };
-    return exec(join(ROOT, "cli", "bin.js"), [command, ...selection, ...args], options);
+    return exec(join(ROOT, "commands/bin.js"), [command, ...selection, ...args], options);
   }
 
   async generateStackFile(): Promise<void> {

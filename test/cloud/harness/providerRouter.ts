@@ -17,7 +17,11 @@ const BRIDGE_INTERFACE = "halab-given-b";
 
 /** Simulates a provider's router. It is the gateway of the additional subnets, and routes to the original ones. */
 export class ProviderRouter {
-  constructor(private readonly extraSubnets: readonly ProviderSubnet[]) {}
+  private readonly extraSubnets: readonly ProviderSubnet[];
+
+  constructor(extraSubnets: readonly ProviderSubnet[]) {
+    this.extraSubnets = extraSubnets;
+  }
 
   async create(): Promise<void> {
     await this.remove();

@@ -70,17 +70,21 @@ export function runCliStreaming(
 ): Promise<ExecResult> {
   const file = options.configFile === undefined ? [] : ["--config-file", options.configFile];
   const [program, ...programArgs] = [...wrapper, process.execPath];
-  return exec(program, [...programArgs, join(ROOT, "cli", "bin.js"), name, "--stack", options.name, ...file, ...args], {
-    cwd: ROOT,
-    timeout: 3_600_000,
-    echo,
-    env: {
-      ...process.env,
-      ...options.environment,
-      PULUMI_BACKEND_URL: `file://${getLabStackStateFolder(options.name)}`,
-      PULUMI_CONFIG_PASSPHRASE: LAB_PASSPHRASE,
+  return exec(
+    program,
+    [...programArgs, join(ROOT, "commands/bin.js"), name, "--stack", options.name, ...file, ...args],
+    {
+      cwd: ROOT,
+      timeout: 3_600_000,
+      echo,
+      env: {
+        ...process.env,
+        ...options.environment,
+        PULUMI_BACKEND_URL: `file://${getLabStackStateFolder(options.name)}`,
+        PULUMI_CONFIG_PASSPHRASE: LAB_PASSPHRASE,
+      },
     },
-  });
+  );
 }
 
 /**

@@ -23,9 +23,12 @@ export function tenantStackFile(): StackFile {
 /** A second OpenStack project and user. It shares only the external network with the test project. */
 export class Tenant {
   private readonly password = randomBytes(24).toString("hex");
+  readonly name: string;
 
   /** @param name the name of the project, the user and the stack */
-  constructor(readonly name: string) {}
+  constructor(name: string) {
+    this.name = name;
+  }
 
   async create(): Promise<void> {
     const { name } = this;

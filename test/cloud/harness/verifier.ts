@@ -9,11 +9,14 @@ export type JsonFinding = Omit<Finding, "repair"> & { repairable: boolean };
 
 /** Runs `ha-cluster verify` on one stack. */
 export class Verifier {
+  private readonly stack: Stack;
+  private readonly wrapper: readonly string[];
+
   /** @param wrapper see {@link runCliStreaming} */
-  constructor(
-    private readonly stack: Stack,
-    private readonly wrapper: readonly string[] = [],
-  ) {}
+  constructor(stack: Stack, wrapper: readonly string[] = []) {
+    this.stack = stack;
+    this.wrapper = wrapper;
+  }
 
   run(...options: string[]): Promise<ExecResult> {
     return runCliStreaming("verify", this.stack, options, () => undefined, this.wrapper);

@@ -55,7 +55,10 @@ describe("a second operator with an application credential for the role member",
     await first.up(["--expect-no-changes"]);
     // `runCli` would use the original state instead of the copy.
     const recover = ["recover", "run", "--stack", STACK_NAME, "--config-file", other.options.configFile!];
-    assert.match(await execOrThrow(join(ROOT, "commands/bin.js"), recover, { cwd: ROOT, env: other.env }), /^Next, run: /m);
+    assert.match(
+      await execOrThrow(join(ROOT, "commands/bin.js"), recover, { cwd: ROOT, env: other.env }),
+      /^Next, run: /m,
+    );
     await upWithOverwrite(other, "state", ["--expect-no-changes"]);
     await upWithOverwrite(first, "state", ["--expect-no-changes"]);
   });

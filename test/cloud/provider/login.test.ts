@@ -63,7 +63,7 @@ function toVariables(settings: Record<string, string>): Record<string, string> {
 before(async () => {
   // `lab.sh openstack` discards the OS_* variables, so the test runs the lab's CLI directly.
   const script = "from cloudlab.install import venv; print(venv.path() / 'bin/openstack')";
-  openstackCli = (await execOrThrow("/usr/bin/python3", ["-c", script], { cwd: join(ROOT, "lab") })).trim();
+  openstackCli = (await execOrThrow("/usr/bin/python3", ["-c", script], { cwd: join(ROOT, "dev/lab") })).trim();
   account = await createAccount();
   tls = await startTlsProxy(folder.path, Number(new URL(account.url).port));
   cleanUps.unshift(tls.close);

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../clients/lab/paths.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 import { until } from "../../../clients/poll.ts";
 import { isDnsName } from "../../../core/config/addresses.ts";
 import type { Plan } from "../../../core/plan/plan.ts";
@@ -29,7 +28,7 @@ export type StartBackends = (tree: OverlayRoot, enter: (script: string) => strin
 /** Backend servers that respond with the request they received; see server.ts. */
 export function echoBackends(planned: Plan): StartBackends {
   const servers = listHttpServers(planned).map(({ address, port }) => `${address}=${port}`);
-  const script = `cd ${ROOT} && exec ${process.execPath} --require '${TYPESCRIPT_LOADER}' ${join(import.meta.dirname, "server.ts")} ${servers.join(" ")}`;
+  const script = `cd ${ROOT} && exec ${process.execPath} ${join(import.meta.dirname, "server.ts")} ${servers.join(" ")}`;
   return (_, enter) => {
     const [file, ...args] = enter(script);
     return [spawn(file!, args, { stdio: ["ignore", "inherit", "inherit"] })];
@@ -38,11 +37,15 @@ export function echoBackends(planned: Plan): StartBackends {
 
 /** Runs HAProxy with the rendered configuration of lb-dc1, in an isolated network with its clients and backends. */
 export class HaproxySandbox {
-  private constructor(
-    readonly tree: OverlayRoot,
-    private readonly haproxy: Daemon,
-    private readonly childProcesses: ChildProcess[],
-  ) {}
+  readonly tree: OverlayRoot;
+  private readonly haproxy: Daemon;
+  private readonly childProcesses: ChildProcess[];
+
+  private constructor(tree: OverlayRoot, haproxy: Daemon, childProcesses: ChildProcess[]) {
+    this.tree = tree;
+    this.haproxy = haproxy;
+    this.childProcesses = childProcesses;
+  }
 
   /** @param root the root file system of the OS release whose HAProxy is run */
   static async open(planned: Plan, root: string, startBackends = echoBackends(planned)): Promise<HaproxySandbox> {
@@ -125,7 +128,7 @@ export class HaproxySandbox {
 
   /** For each server of a backend, these columns of haproxy's statistics, joined by a slash. */
   statistics(backend: string, ...columns: string[]): string[] {
-    const ask = join(ROOT, "core", "scripts", "push", "ask.sh");
+    const ask = join(ROOT, "core/push/server/ask.sh");
     const [names, ...servers] = this.haproxy
       .runInNetwork(`sh ${ask} unix ${this.tree.hostPath("/run/haproxy/admin.sock")} 'show stat -1 4 -1'`)
       .trim()

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
-import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { exportStackState, parseStateResources, readDeployedCluster } from "../../../clients/pulumi/deployed.ts";
 import { readStackConfig } from "../../../clients/pulumi/readStackConfig.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
-import { dependencies } from "../../../package.json";
+import manifest from "../../../package.json" with { type: "json" };
 import { temporaryFolder } from "../../support/folder.ts";
 import { startCloudApi } from "../../support/program.ts";
 
@@ -28,13 +28,13 @@ before(async () => {
   const fixture = (name: string): string => JSON.stringify(join(import.meta.dirname, "fixtures", name));
   for (const name of ["openstack", "command"] as const)
     write(
-      `home/plugins/resource-${name}-v${dependencies[`@pulumi/${name}`]}/pulumi-resource-${name}`,
-      `#!/bin/sh\nexec node --require "${TYPESCRIPT_LOADER}" ${fixture("stubPlugin.ts")} "$@"\n`,
+      `home/plugins/resource-${name}-v${manifest.dependencies[`@pulumi/${name}`]}/pulumi-resource-${name}`,
+      `#!/bin/sh\nexec node ${fixture("stubPlugin.ts")} "$@"\n`,
     );
   symlinkSync(join(PACKAGE_ROOT, "node_modules"), join(folder.path, "node_modules"));
   write("package.json", "{}");
   write("Pulumi.yaml", "name: shop\nruntime: { name: nodejs, options: { typescript: false } }\nmain: src/index.js");
-  write("src/index.js", `require("${TYPESCRIPT_LOADER}"); module.exports = require(${fixture("userProgram.ts")});`);
+  write("src/index.js", `module.exports = require(${fixture("userProgram.ts")}).default;`);
   write("site/wsgi.py", "def application(environ, start): pass\n");
   const environment = {
     PULUMI_HOME: join(folder.path, "home"),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 
@@ -10,7 +10,6 @@ import { temporaryFolder } from "../../support/folder.ts";
 const PROGRAM = `const pulumi = require("@pulumi/pulumi");
 const { getStore } = require("@pulumi/pulumi/runtime/state");
 const { writeFileSync } = require("node:fs");
-require(${JSON.stringify(TYPESCRIPT_LOADER)});
 const { prepareStackTrace } = Error;
 const { createCluster } = require(${JSON.stringify(join(PACKAGE_ROOT, "api.ts"))});
 require("node:assert").equal(Error.prepareStackTrace, prepareStackTrace);

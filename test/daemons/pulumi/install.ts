@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { exec, type ExecResult, execOrThrow } from "../../../clients/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
-import { allowScripts } from "../../../package.json";
+import manifest from "../../../package.json" with { type: "json" };
 
 const NPM_TIMEOUT_MS = 1_800_000;
 
@@ -22,7 +22,7 @@ export async function findGitUrl(): Promise<string> {
 export async function installPackage(source: string, folder: string, ...others: string[]): Promise<void> {
   mkdirSync(folder);
   // The dependencies' install scripts are optional, and would download a Pulumi plugin and Node.js headers.
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ allowScripts }));
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ allowScripts: manifest.allowScripts }));
   const args = ["install", "--prefer-offline", "--no-audit", "--no-fund", source, ...others];
   await execOrThrow("npm", args, { cwd: folder, timeout: NPM_TIMEOUT_MS });
 }

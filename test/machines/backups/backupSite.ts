@@ -34,13 +34,13 @@ const EARLIER_RELEASES = { "chains-end-at-restart": "65dddb98", "0.3.0": "4de125
 export class BackupSite extends BackupHostFixture {
   readonly cluster: TestDatabaseCluster;
   readonly dialect: Dialect;
+  private readonly site: Site;
+  private readonly otherKeys: RawStack;
 
-  constructor(
-    private readonly site: Site,
-    engine: string,
-    private readonly otherKeys: RawStack = {},
-  ) {
+  constructor(site: Site, engine: string, otherKeys: RawStack = {}) {
     super();
+    this.site = site;
+    this.otherKeys = otherKeys;
     this.cluster = new TestDatabaseCluster(site, engine, engine === "postgresql" ? { leaderTtl: 20 } : {}, otherKeys);
     this.dialect = DIALECTS[engine]!;
   }
@@ -159,7 +159,7 @@ export class BackupSite extends BackupHostFixture {
     args: string,
     method = "dump",
   ): Promise<string> {
-    const pack = `git archive ${EARLIER_RELEASES[release]} core/push/server core/tiers/backup core/tiers/database | base64`;
+    const pack = `git archive ${EARLIER_RELEASES[release]} core/scripts/push core/tiers/backup core/tiers/database | base64`;
     // Before 0.3.0, the scripts sent no client certificate, which a new PostgreSQL cluster requires.
     const certificate = "/etc/patroni/ha-cluster-tls/node.pem";
     const script = `export PGSSLCERT=${certificate} PGSSLKEY=${certificate}

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ROOT } from "../../../clients/lab/paths.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 import { buildImageArchive, type ExampleImage } from "../../support/container-images/buildImages.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { findImage } from "../harness/image.ts";
@@ -87,7 +86,7 @@ test("the operator's machine resolves a tag to the same digest as skopeo", async
     const script = `require(${JSON.stringify(join(ROOT, "clients/images/resolveImageDigest.ts"))})
       .resolveImageDigest({ host: "${REGISTRY.host}", repository: "acme/apache", tag: "v2" }, { user: "acme", password: process.argv[1] })
       .then(console.log, (error) => console.log(error.message))`;
-    const node = [process.execPath, "--require", TYPESCRIPT_LOADER, "-e", script, password];
+    const node = [process.execPath, "-e", script, password];
     const environment = `NODE_EXTRA_CA_CERTS=${site.path("ca.pem")}`;
     return (await run(["ip", "netns", "exec", site.services.namespace, "env", environment, ...node])).text.trim();
   };

@@ -14,12 +14,11 @@ export class UpgradeSite extends BackupSite {
   unreachable: string[] = [];
   /** Runs before each step. If it never returns, the command has been killed. */
   beforeStep: (step: string) => Promise<unknown> = () => Promise.resolve();
+  private readonly machines: Site;
 
-  constructor(
-    private readonly machines: Site,
-    otherKeys: RawStack = {},
-  ) {
+  constructor(machines: Site, otherKeys: RawStack = {}) {
     super(machines, "postgresql", otherKeys);
+    this.machines = machines;
   }
 
   /** Recreates a server as `pulumi up` does. @returns the output of its first push */

@@ -3,7 +3,13 @@ import { after, before, test } from "node:test";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
 import { until } from "../../../clients/poll.ts";
 import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "../harness/application.ts";
-import { bootDatabases, databaseFiles, databaseSecrets, DATABASE_OCTETS, allowBootstrap } from "../harness/databases.ts";
+import {
+  bootDatabases,
+  databaseFiles,
+  databaseSecrets,
+  DATABASE_OCTETS,
+  allowBootstrap,
+} from "../harness/databases.ts";
 import type { Machine } from "../harness/machine.ts";
 import { HOST_RELEASE } from "../harness/image.ts";
 import { Site } from "../harness/site.ts";

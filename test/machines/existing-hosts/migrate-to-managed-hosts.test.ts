@@ -177,7 +177,7 @@ async function pulumi(command: string, file: string): Promise<void> {
 /** Runs an ha-cluster command in the client's network namespace. */
 async function cli(command: "preflight" | "verify", file: string): Promise<string> {
   const place = ["--stack", "hosts", "--config-file", join(folder.path, `${file}.yaml`), "--json"];
-  const [program, args] = client.wrapCommand(process.execPath, "--import", "tsx", "commands/main.ts", command, ...place);
+  const [program, args] = client.wrapCommand(process.execPath, "commands/main.ts", command, ...place);
   const { stdout, stderr } = await exec(program, args, { cwd: ROOT, env: stack.env });
   assert.match(stdout, /^[[{]/, stderr);
   return stdout;

@@ -28,12 +28,15 @@ export class AppUnderTest {
   hasPeers = true;
   /** The size of the last archive that was uploaded. */
   uploadedKib = 0;
+  readonly machine: Machine;
+  private readonly runtime: string;
+  private readonly server: App;
 
-  private constructor(
-    readonly machine: Machine,
-    private readonly runtime: string,
-    private readonly server: App,
-  ) {}
+  private constructor(machine: Machine, runtime: string, server: App) {
+    this.machine = machine;
+    this.runtime = runtime;
+    this.server = server;
+  }
 
   static async boot(site: Site, runtime: string, aptArchive?: string, index = 0): Promise<AppUnderTest> {
     const server = APP_GROUP[index]!;

@@ -29,7 +29,11 @@ export function assertDone(result: ShellResult): ShellResult {
 
 /** An application server that acts as the client in database tests. */
 export class DatabaseClientApp {
-  private constructor(readonly machine: Machine) {}
+  readonly machine: Machine;
+
+  private constructor(machine: Machine) {
+    this.machine = machine;
+  }
 
   static async boot(site: Site): Promise<DatabaseClientApp> {
     const machine = await site.boot("app1", ["internal"]);

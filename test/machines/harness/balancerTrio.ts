@@ -19,12 +19,17 @@ const READ_CHECKS = "grep -vx backend:database=bad /run/ha-cluster/checks";
 
 /** Three load balancers with the rendered files, an application server, and a gateway with a client behind it. */
 export class BalancerTrio {
-  private constructor(
-    readonly balancers: Machine[],
-    readonly secrets: string,
-    private readonly gateway: string,
-    private readonly app: SlowAppServer,
-  ) {}
+  readonly balancers: Machine[];
+  readonly secrets: string;
+  private readonly gateway: string;
+  private readonly app: SlowAppServer;
+
+  private constructor(balancers: Machine[], secrets: string, gateway: string, app: SlowAppServer) {
+    this.balancers = balancers;
+    this.secrets = secrets;
+    this.gateway = gateway;
+    this.app = app;
+  }
 
   static async boot(site: Site, bundles = renderBalancerBundles()): Promise<BalancerTrio> {
     const gateway = site.addNamespace("gateway", ["external"]);

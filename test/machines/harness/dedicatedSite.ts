@@ -41,9 +41,11 @@ export class DedicatedSite {
   private readonly hosts = new Map<string, Machine>();
   private readonly services: ChildProcess[] = [];
   private env: NodeJS.ProcessEnv = {};
+  private readonly image: string;
 
   /** @param image the root directory of the hosts' image */
-  constructor(private readonly image = findImage()) {
+  constructor(image = findImage()) {
+    this.image = image;
     for (const address of [`${GATEWAY.ipv4}/24`, "192.0.2.1/32", `${GATEWAY.ipv6}/48`])
       runSyncOrThrow("ip", "-n", this.outside, "addr", "add", address, "dev", "eth0");
     // The operator's connections come from the network that the stack file's `ssh.allowedFrom` names.

@@ -36,11 +36,10 @@ export class DeploySite {
   stack: RawStack = {};
   /** Runs on a new application server before its first push. */
   prepareServer?: (machine: Machine) => Promise<void>;
+  readonly group: RawStack;
 
-  constructor(
-    readonly group: RawStack,
-    image?: string,
-  ) {
+  constructor(group: RawStack, image?: string) {
+    this.group = group;
     this.site.image = image ?? this.site.image;
     for (const name of this.keyNames)
       runSyncOrThrow("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", this.path(name));

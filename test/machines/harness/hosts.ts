@@ -57,7 +57,11 @@ export function planExistingHosts(ipv6: boolean, changes: RawStack = {}): Plan {
 
 /** The hosts of {@link planExistingHosts}. Each runs an application, and has no load balancer configuration yet. */
 export class ExistingHosts {
-  private constructor(private readonly machines: Readonly<Record<string, Machine>>) {}
+  private readonly machines: Readonly<Record<string, Machine>>;
+
+  private constructor(machines: Readonly<Record<string, Machine>>) {
+    this.machines = machines;
+  }
 
   static async boot(site: Site, numbers = HOST_NUMBERS): Promise<ExistingHosts> {
     const machines = await Promise.all(

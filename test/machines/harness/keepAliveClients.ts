@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { until } from "../../../clients/poll.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 import { ConnectionMonitors } from "../../support/monitors/monitors.ts";
 import type { ExternalClient } from "./load-balancers.ts";
 
@@ -18,7 +17,7 @@ export async function countReconnectsDuring(
   change: () => Promise<void>,
 ): Promise<number[]> {
   const monitorSpecs = urls.map((url) => ({ witness: url, kind: "kept", url: `${url}${path}`, contains: "served" }));
-  const command = [process.execPath, "--require", TYPESCRIPT_LOADER, MONITOR_SCRIPT, JSON.stringify(monitorSpecs)];
+  const command = [process.execPath, MONITOR_SCRIPT, JSON.stringify(monitorSpecs)];
   const monitors = new ConnectionMonitors().add([...urls], client.wrapCommand(...command));
   try {
     await monitors.waitUntilConnected();

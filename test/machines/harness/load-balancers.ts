@@ -59,7 +59,11 @@ export function balancerSecretsBundle(pem: string): string {
 
 /** A network namespace on the external network that simulates an internet client. */
 export class ExternalClient {
-  private constructor(private readonly namespace: string) {}
+  private readonly namespace: string;
+
+  private constructor(namespace: string) {
+    this.namespace = namespace;
+  }
 
   static create(site: Site): ExternalClient {
     const namespace = site.addNamespace("client", ["external"]);

@@ -2,7 +2,13 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { readScripts } from "./bundles.ts";
-import { setCgroupMemoryLimit, createCgroup, readCgroupCpuSeconds, removeCgroup, scaleCgroupCpuWeight } from "./cgroup.ts";
+import {
+  setCgroupMemoryLimit,
+  createCgroup,
+  readCgroupCpuSeconds,
+  removeCgroup,
+  scaleCgroupCpuWeight,
+} from "./cgroup.ts";
 import { findImage } from "./image.ts";
 import type { ExecOptions } from "../../../clients/exec.ts";
 import { ROOT } from "../../../clients/lab/paths.ts";
@@ -10,7 +16,7 @@ import { until } from "../../../clients/poll.ts";
 import type { Role } from "../../../core/plan/servers.ts";
 import { type ShellResult, runIgnoringFailure, runSyncOrThrow, run } from "./shell.ts";
 
-const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
+const NSPAWN = join(ROOT, "dev/lab/cloudlab/hypervisor/nspawn.sh");
 
 /** Services that are disabled at boot unless a test enables them, so that only a push starts them. */
 const DAEMONS = ["keepalived", "haproxy", "mariadb", "nftables", "garb", "cloud-init"];
@@ -34,13 +40,17 @@ write_set_cache = 128
 export class Machine {
   private process?: ChildProcess;
   private initPid = 0;
+  readonly name: string;
+  readonly namespace: string;
+  private readonly interfaces: string[];
+  private readonly directory: string;
 
-  constructor(
-    readonly name: string,
-    readonly namespace: string,
-    private readonly interfaces: string[],
-    private readonly directory: string,
-  ) {}
+  constructor(name: string, namespace: string, interfaces: string[], directory: string) {
+    this.name = name;
+    this.namespace = namespace;
+    this.interfaces = interfaces;
+    this.directory = directory;
+  }
 
   private get root(): string {
     return join(this.directory, "root");

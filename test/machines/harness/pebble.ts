@@ -21,12 +21,16 @@ const PEBBLE_CONFIG = {
 
 /** Debian's test CA on the external network. It validates every order, and resolves names with its /etc/hosts. */
 export class Pebble {
-  private constructor(
-    readonly machine: Machine,
-    private readonly repository: string,
-    /** The PEM root of the issued certificates. */
-    readonly root: string,
-  ) {}
+  readonly machine: Machine;
+  private readonly repository: string;
+  /** The PEM root of the issued certificates. */
+  readonly root: string;
+
+  private constructor(machine: Machine, repository: string, root: string) {
+    this.machine = machine;
+    this.repository = repository;
+    this.root = root;
+  }
 
   static async start(site: Site): Promise<Pebble> {
     const repository = join(site.directory, "repository");

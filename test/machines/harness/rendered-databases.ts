@@ -50,17 +50,20 @@ export class TestDatabaseCluster {
   protected readonly nodes: InternalServer[];
   /** The number in the name of the next machine. */
   bootCount = 0;
+  private readonly site: Site;
+  readonly engine: string;
+  keys: object;
+  otherKeys: RawStack;
 
   /**
    * @param keys the `database` section of the stack file
    * @param otherKeys the other stack file keys. If they define a witness, it is the last server.
    */
-  constructor(
-    private readonly site: Site,
-    readonly engine: string,
-    public keys: object = {},
-    public otherKeys: RawStack = {},
-  ) {
+  constructor(site: Site, engine: string, keys: object = {}, otherKeys: RawStack = {}) {
+    this.site = site;
+    this.engine = engine;
+    this.keys = keys;
+    this.otherKeys = otherKeys;
     this.nodes = listInternalServers(this.plan).slice(0, 3);
   }
 

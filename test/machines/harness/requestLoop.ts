@@ -21,9 +21,11 @@ export class RequestLoop {
   private completed: Promise<CompletedRequest[]> = Promise.resolve([]);
   /** Selects the failures that the current test allows. */
   private isFailureAllowed: (completed: CompletedRequest) => boolean = () => false;
+  private readonly client: () => ExternalClient;
 
   /** @param client a getter, because the client is only created in the file's `before` hook */
-  constructor(private readonly client: () => ExternalClient) {
+  constructor(client: () => ExternalClient) {
+    this.client = client;
     beforeEach(() => {
       this.isStopping = false;
       this.isFailureAllowed = () => false;

@@ -33,14 +33,19 @@ if (process.env["NODE_TEST_CONTEXT"]) attachLogsOnFailure(() => [...open].flatMa
 /** A few machines on an external and an internal network. */
 export class Site {
   readonly machines: Machine[] = [];
-  private constructor(
-    /** The prefix of the site's namespace names. */
-    readonly name: string,
-    readonly directory: string,
-    private readonly cloud: boolean,
-    /** For machines booted from now on: an OS release, or the root directory of a bare image. */
-    public image: string,
-  ) {}
+  /** The prefix of the site's namespace names. */
+  readonly name: string;
+  readonly directory: string;
+  private readonly cloud: boolean;
+  /** For machines booted from now on: an OS release, or the root directory of a bare image. */
+  image: string;
+
+  private constructor(name: string, directory: string, cloud: boolean, image: string) {
+    this.name = name;
+    this.directory = directory;
+    this.cloud = cloud;
+    this.image = image;
+  }
 
   /** @param cloud whether to simulate a cloud's port security; see cloud-ports.ts */
   static open({ cloud = false, image = OS_RELEASE }: { cloud?: boolean; image?: string } = {}): Site {

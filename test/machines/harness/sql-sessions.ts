@@ -24,8 +24,11 @@ export function sqlCommand({ plan, engine, password }: TestDatabaseCluster): str
 /** A connection that stays open between statements, like one in an application's pool. */
 export class SqlSession {
   private readonly path = `/run/${randomUUID()}`;
+  private readonly machine: Machine;
 
-  private constructor(private readonly machine: Machine) {}
+  private constructor(machine: Machine) {
+    this.machine = machine;
+  }
 
   static async open(machine: Machine, cluster: TestDatabaseCluster): Promise<SqlSession> {
     const session = new SqlSession(machine);

@@ -45,13 +45,16 @@ export class StoreServers {
   version = 1;
   /** Stack file keys outside the store's section. */
   otherKeys: Record<string, unknown> = {};
+  readonly site: Site;
+  readonly name: string;
+  keys: object;
 
   /** @param keys the store's section of the stack file */
-  constructor(
-    readonly site: Site,
-    readonly name: string,
-    public keys: object = {},
-  ) {}
+  constructor(site: Site, name: string, keys: object = {}) {
+    this.site = site;
+    this.name = name;
+    this.keys = keys;
+  }
 
   get planned(): Plan {
     return createPlan(testNetworkSpec({ ...this.otherKeys, stores: { [this.name]: this.keys } }));

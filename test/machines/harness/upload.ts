@@ -1,21 +1,22 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import type { ExternalClient } from "./load-balancers.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 
 /** An upload that continues until `finish` is called; see uploader.ts. */
 export class Upload {
   private output = "";
   private readonly ended: Promise<unknown>;
+  private readonly child: ChildProcess;
 
-  private constructor(private readonly child: ChildProcess) {
+  private constructor(child: ChildProcess) {
+    this.child = child;
     child.stdout!.setEncoding("utf8").on("data", (text: string) => (this.output += text));
     this.ended = new Promise((resolve) => child.once("close", resolve));
   }
 
   /** @param intervalMs the pause after each 64 KiB; the default allows 6 MB/s */
   static start(client: Pick<ExternalClient, "wrapCommand">, url: string, megabytes: number, intervalMs = 10): Upload {
-    const script = ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "uploader.ts")];
+    const script = [join(import.meta.dirname, "uploader.ts")];
     const [file, args] = client.wrapCommand(process.execPath, ...script, url, `${megabytes}`, `${intervalMs}`);
     // The child exits when its standard input closes, so it never outlives the tests.
     return new Upload(spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] }));

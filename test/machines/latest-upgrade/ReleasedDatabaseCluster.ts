@@ -1,5 +1,3 @@
-import { symlinkSync } from "node:fs";
-import { join } from "node:path";
 import { execOrThrow } from "../../../clients/exec.ts";
 import { ROOT } from "../../../clients/lab/paths.ts";
 import { computeScriptsVersion, renderScriptInstaller, type Scripts } from "../../../core/push/render/scripts.ts";
@@ -35,7 +33,7 @@ export class ReleasedDatabaseCluster extends TestDatabaseCluster {
     const folder = temporaryFolder();
     try {
       await execOrThrow("sh", ["-c", 'git archive "$0" | tar -x -C "$1"', RELEASE_0_3_0, folder.path], { cwd: ROOT });
-      symlinkSync(join(ROOT, "node_modules"), join(folder.path, "node_modules"));
+      await execOrThrow("npm", ["ci", "--omit=dev", "--ignore-scripts", "--prefer-offline"], { cwd: folder.path });
       const settings = JSON.stringify([this.engine, this.keys, this.otherKeys]);
       const args = ["--require", "tsx/cjs", "-p", RECORD_BUNDLES, settings];
       this.release = JSON.parse(await execOrThrow(process.execPath, args, { cwd: folder.path })) as Release;

@@ -19,7 +19,13 @@ import { parseMachineFacts } from "../../../commands/verify/gather/facts.ts";
 import { buildInspectionScript } from "../../../commands/verify/gather/machine.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { SlowAppServer } from "../harness/app.ts";
-import { assertDone, ensureInitialMaster, ExternalClient, listHeldVips, untilMaster } from "../harness/load-balancers.ts";
+import {
+  assertDone,
+  ensureInitialMaster,
+  ExternalClient,
+  listHeldVips,
+  untilMaster,
+} from "../harness/load-balancers.ts";
 import type { Machine } from "../harness/machine.ts";
 import { Pebble, PEBBLE_DIRECTORY } from "../harness/pebble.ts";
 import { RENDERED_APP_ADDRESS, RENDERED_VIPS, testNetworkSpec } from "../harness/rendered.ts";

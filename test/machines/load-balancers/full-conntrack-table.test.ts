@@ -72,7 +72,13 @@ describe("an active load balancer with a full conntrack table", () => {
     }
     held = HOSTS.map((host) => startEchoStream(host, (...command) => client.wrapCommand(...command)));
     await untilReceived(1);
-    const fill = ["netns", "exec", lb1.namespace, "python3", join(import.meta.dirname, "..", "harness", "fill-table.py")];
+    const fill = [
+      "netns",
+      "exec",
+      lb1.namespace,
+      "python3",
+      join(import.meta.dirname, "..", "harness", "fill-table.py"),
+    ];
     filler = spawn("ip", fill, { stdio: ["pipe", "pipe", "inherit"] });
     await once(filler.stdout!, "data", { signal: AbortSignal.timeout(120_000) });
   });

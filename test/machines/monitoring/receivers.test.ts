@@ -57,7 +57,7 @@ class AlertingHost {
   async start(): Promise<void> {
     await this.waitForAnswer("127.0.0.1:9093/-/ready", /OK/);
     const mocks = [join(import.meta.dirname, "receiverMocks.ts"), this.root.hostPath("/mock.pem")];
-    this.spawn(process.execPath, "--require", join(ROOT, "program/startup/typescript.js"), ...mocks);
+    this.spawn(process.execPath, ...mocks);
     await this.waitForAnswer("-ki https://127.0.0.1", /404/);
   }
 

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { LOCK_SCRIPT } from "../../../clients/lock/lockSession.ts";
 import { until } from "../../../clients/poll.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 import { mergeHistory, READ_HISTORY_COMMAND } from "../../../commands/history/mergeHistory.ts";
 import { type StartedProcess, startProcess } from "../../support/startProcess.ts";
 import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
@@ -19,7 +18,7 @@ function start(...command: string[]): StartedProcess {
 
 function startOperation(command: string): StartedProcess {
   const script = join(import.meta.dirname, "../harness/holdLock.ts");
-  return start(process.execPath, "-r", TYPESCRIPT_LOADER, script, command, "servers.json");
+  return start(process.execPath, script, command, "servers.json");
 }
 
 async function holdLock(command: string): Promise<StartedProcess> {

@@ -60,9 +60,9 @@ async function changeGroup(keys: RawStack): Promise<void> {
 /** Gives a server the old version's scripts, and the settings that they expect. */
 async function installOldVersion(machine: Machine): Promise<void> {
   const archive = site.path("old.tar");
-  await execOrThrow("git", ["-C", ROOT, "archive", "-o", archive, OLD_VERSION, "core/push", "core/tiers"]);
+  await execOrThrow("git", ["-C", ROOT, "archive", "-o", archive, OLD_VERSION, "core/scripts", "core/tiers"]);
   const script = `set -e; cd "$(mktemp -d)"; base64 -d | tar -x; rm /opt/ha-cluster/*.sh /etc/ha-cluster/build-once
-    find core/push/server core/push/server/system core/hosts/server core/tiers/app core/tiers/monitoring -type f \\
+    find core/scripts/push core/scripts/system core/scripts/adopt core/tiers/app core/tiers/monitoring -type f \\
       ! -path '*/sample/*' ! -name '*.ts' -exec install -t /opt/ha-cluster {} +
     sed -i 's/$PPID"/$PPID \\\\"$SSH_ORIGINAL_COMMAND\\\\""/' /etc/ssh/ha-deploy-keys`;
   assertDone(await machine.run(script, readFileSync(archive, "base64")));

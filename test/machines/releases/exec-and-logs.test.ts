@@ -12,7 +12,15 @@ import { toOpenSshPrivateKey } from "../../../core/secrets/openssh.ts";
 import type { AppServerAccess } from "../../../commands/shared/appServerAccess.ts";
 import type { AppLogOptions } from "../../../commands/logs/printAppLogs.ts";
 import { temporaryFolder } from "../../support/folder.ts";
-import { addBalancerAddresses, allowSampleApp, type App, APP_GROUP, appFiles, bootApp, pushApp } from "../harness/apps.ts";
+import {
+  addBalancerAddresses,
+  allowSampleApp,
+  type App,
+  APP_GROUP,
+  appFiles,
+  bootApp,
+  pushApp,
+} from "../harness/apps.ts";
 import { assertDone } from "../harness/databases.ts";
 import type { Machine } from "../harness/machine.ts";
 import { runSyncOrThrow } from "../harness/shell.ts";
@@ -64,7 +72,7 @@ after(() => {
 /** Returns a shell command that runs `exec` with the given arguments, or `logs` with the given options. */
 function clientCommand(request: string[] | AppLogOptions): string {
   const script = join(import.meta.dirname, "../harness/appClient.ts");
-  const words = [process.execPath, "--import", "tsx", script, folder.path, JSON.stringify(request)];
+  const words = [process.execPath, script, folder.path, JSON.stringify(request)];
   return `exec ip netns exec ${clientNamespace} ${words.map(quoteForShell).join(" ")}`;
 }
 

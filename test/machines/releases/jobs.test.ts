@@ -14,7 +14,14 @@ import { checkFailedSystemdUnits } from "../../../commands/verify/checks/system.
 import { parseMachineFacts } from "../../../commands/verify/gather/facts.ts";
 import { buildInspectionScript } from "../../../commands/verify/gather/machine.ts";
 import { SAMPLES } from "../../support/samples.ts";
-import { addBalancerAddresses, allowSampleApp, APP_GROUP, BALANCER_ADDRESSES, bootApp, pushApp } from "../harness/apps.ts";
+import {
+  addBalancerAddresses,
+  allowSampleApp,
+  APP_GROUP,
+  BALANCER_ADDRESSES,
+  bootApp,
+  pushApp,
+} from "../harness/apps.ts";
 import { assertDone } from "../harness/databases.ts";
 import type { Machine } from "../harness/machine.ts";
 import { wsgiAppReturning } from "../harness/releases.ts";

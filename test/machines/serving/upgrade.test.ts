@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planBackendTransition, withTransitionalBackends } from "../../../core/tiers/balancer/diff/backendTransition.ts";
+import {
+  planBackendTransition,
+  withTransitionalBackends,
+} from "../../../core/tiers/balancer/diff/backendTransition.ts";
 import { parseDeployedState } from "../../../core/state/parseState.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";

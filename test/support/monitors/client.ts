@@ -33,7 +33,7 @@ async function runMonitor({ witness, kind, ...target }: MonitorSpec, stop: Abort
 }
 
 /** Usage: client.ts SPECS, a JSON array of MonitorSpec. Prints MonitorEvent lines until standard input closes. */
-if (require.main === module) {
+if (import.meta.main) {
   const stop = new AbortController();
   process.stdin.resume().on("end", () => stop.abort());
   // A write error means that the parent process has exited.

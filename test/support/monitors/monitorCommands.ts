@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LabCluster, IpFamily } from "../../../dev/harness/cluster.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 import type { MonitorSpec } from "./client.ts";
 import type { ConnectionMonitors } from "./monitors.ts";
 
@@ -34,13 +33,7 @@ export function addHttpMonitors(
     createSpec("kept", "ipv4", false, path),
     createSpec("kept", "ipv6", true, path),
   ];
-  const command = via(
-    process.execPath,
-    "--require",
-    TYPESCRIPT_LOADER,
-    join(import.meta.dirname, "client.ts"),
-    JSON.stringify(specs),
-  );
+  const command = via(process.execPath, join(import.meta.dirname, "client.ts"), JSON.stringify(specs));
   return monitors.add(
     specs.map(({ witness }) => witness),
     command,

@@ -201,8 +201,10 @@ function createRequest({ url, ca, servername }: MonitorTarget, options: http.Req
 /** Calls a function when no data has arrived for IDLE_TIMEOUT_MS. */
 class IdleTimer {
   private timer: NodeJS.Timeout;
+  private readonly onTimeout: () => void;
 
-  constructor(private readonly onTimeout: () => void) {
+  constructor(onTimeout: () => void) {
+    this.onTimeout = onTimeout;
     this.timer = setTimeout(onTimeout, IDLE_TIMEOUT_MS);
   }
 

@@ -7,11 +7,12 @@ export class MonitorReporter {
   private lastResponseAt = 0;
   private open = false;
   private readonly flushTimer: NodeJS.Timeout;
+  private readonly witness: string;
+  private readonly print: (line: MonitorEvent) => void;
 
-  constructor(
-    private readonly witness: string,
-    private readonly print: (line: MonitorEvent) => void,
-  ) {
+  constructor(witness: string, print: (line: MonitorEvent) => void) {
+    this.witness = witness;
+    this.print = print;
     this.flushTimer = setInterval(() => this.flush(), FLUSH_INTERVAL_MS);
   }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exec, type ExecResult } from "../../../clients/exec.ts";
-import { PACKAGE_ROOT, TYPESCRIPT_LOADER } from "../../../clients/project.ts";
+import { PACKAGE_ROOT } from "../../../clients/project.ts";
 
 export interface TestCounts {
   passed: number;
@@ -76,7 +76,7 @@ function reporterArguments(part: SuitePart, report: string): string[] {
   switch (part.count) {
     case "node":
       return [
-        ...["--require", TYPESCRIPT_LOADER, "--enable-source-maps", "--test"],
+        "--test",
         ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
         ...[`--test-reporter=${join(import.meta.dirname, "counts.mjs")}`, `--test-reporter-destination=${report}`],
       ];

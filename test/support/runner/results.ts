@@ -14,7 +14,11 @@ export function hasPassed({ counts }: PartOutcome): boolean {
 
 /** The latest result and output of each part, which outlive an interrupted run. */
 export class SavedResults {
-  constructor(private readonly folder: string) {}
+  private readonly folder: string;
+
+  constructor(folder: string) {
+    this.folder = folder;
+  }
 
   read(name: string): PartResult | undefined {
     const path = this.path(name, "json");

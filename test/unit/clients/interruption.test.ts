@@ -5,7 +5,6 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { until } from "../../../clients/poll.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 import { type Folder, temporaryFolder } from "../../support/folder.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
@@ -217,7 +216,7 @@ describe("interruption in a terminal", () => {
 });
 
 function start(does: string): void {
-  spawnChild(process.execPath, ["--require", TYPESCRIPT_LOADER, FIXTURE, folder.path, does]);
+  spawnChild(process.execPath, [FIXTURE, folder.path, does]);
 }
 
 /** Starts the fixture in a pseudo-terminal, and records the terminal settings before and after. */
@@ -225,7 +224,7 @@ function startInTerminal(does: string): void {
   // The shell is also in the foreground process group, and must survive the Ctrl-C.
   const shell = `trap : INT
 stty -a >"$FOLDER/before"
-"$NODE" --require '${TYPESCRIPT_LOADER}' "$FIXTURE" "$FOLDER" ${does}
+"$NODE" "$FIXTURE" "$FOLDER" ${does}
 code=$?
 stty -a >"$FOLDER/after"
 echo "the shell saw $code" >>"$FOLDER/log"`;

@@ -5,7 +5,6 @@ import { mkdirSync, readdirSync, statSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { until } from "../../../clients/poll.ts";
-import { TYPESCRIPT_LOADER } from "../../../clients/project.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 
 /* While a command runs, the private SSH key for all servers is stored in a temporary file. */
@@ -24,7 +23,7 @@ after(() => folder.remove());
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   test(`a command aborted by ${signal} deletes its temporary SSH key`, async () => {
     const env = { ...process.env, TMPDIR: folder.path };
-    const child = spawn(process.execPath, ["--require", TYPESCRIPT_LOADER, "--eval", PROGRAM], {
+    const child = spawn(process.execPath, ["--eval", PROGRAM], {
       cwd: ROOT,
       env,
       stdio: "ignore",
@@ -66,7 +65,7 @@ test("a killed command's private folder is deleted after an hour, and those of r
   ];
   const env = { ...process.env, TMPDIR: folder.path };
   const program = `require("./clients/privateFolder.ts").createPrivateFolder("x")`;
-  const { status } = spawnSync(process.execPath, ["--require", TYPESCRIPT_LOADER, "--eval", program], {
+  const { status } = spawnSync(process.execPath, ["--eval", program], {
     cwd: ROOT,
     env,
   });
@@ -85,5 +84,5 @@ test("a running command keeps its folder fresh, for commands in a container that
     timers.tick(30 * 60_000);
     process.on("beforeExit", () => (process.exitCode = statSync(path).mtimeMs > 0 ? 0 : 1));`;
   const options = { cwd: ROOT, env: { ...process.env, TMPDIR: folder.path } };
-  assert.equal(spawnSync(process.execPath, ["--require", TYPESCRIPT_LOADER, "--eval", program], options).status, 0);
+  assert.equal(spawnSync(process.execPath, ["--eval", program], options).status, 0);
 });

@@ -57,7 +57,7 @@ const INVALID_USAGE: [commandLine: string, message: RegExp][] = [
 
 for (const [commandLine, message] of INVALID_USAGE) {
   test(`\`ha-cluster ${commandLine}\` exits with code 2 and explains the mistake`, async () => {
-    const { code, stderr } = await exec(join(ROOT, "cli", "bin.js"), commandLine.split(" ").filter(Boolean));
+    const { code, stderr } = await exec(join(ROOT, "commands/bin.js"), commandLine.split(" ").filter(Boolean));
     assert.equal(code, 2);
     assert.match(stderr, message);
     assert.doesNotMatch(stderr, /^ {4}at /m);

@@ -1,8 +1,7 @@
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import "./block-network.js";
+import "./block-network.cjs";
 import { type Config, ROOT, type StateResource } from "./released.ts";
 import { engineConfig, type Sandbox } from "./sandbox.ts";
 
@@ -31,7 +30,7 @@ interface Monitor {
 
 const STACK_TYPE = "pulumi:pulumi:Stack";
 
-/** Runs `main.js` for the stack "acme" with a mock engine, and returns the state that the engine would save. */
+/** Runs `index.ts` for the stack "acme" with a mock engine, and returns the state that the engine would save. */
 export async function runProgram(
   sandbox: Sandbox,
   config: Config,
@@ -55,7 +54,7 @@ export async function runProgram(
     const values = engineConfig(config);
     pulumi.runtime.setAllConfig(values, Object.keys(values));
     const resources = recordResources(pulumi.runtime.getMonitor() as unknown as Monitor);
-    const main = createRequire(import.meta.filename)(join(ROOT, "main.js")) as () => Promise<Config>;
+    const { default: main } = await import("../../../index.ts");
     process.chdir(sandbox.path);
     let failure: Error | undefined;
     await pulumi.runtime.runInPulumiStack(() =>

@@ -31,7 +31,7 @@ export class Sandbox {
       PATH: `${bin}:${process.env["PATH"]!}`,
       HOME: this.path,
       OS_AUTH_URL: "http://127.0.0.1:1/v3",
-      NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "block-network.js"))}`,
+      NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "block-network.cjs"))}`,
     };
   }
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { Server } from "ssh2";
+import ssh2 from "ssh2";
 import { until } from "../../../clients/poll.ts";
 import { confirmNetworkChanges } from "../../../components/confirmNetworkChanges.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
@@ -16,7 +16,7 @@ test("a network change is confirmed over another connection than the one that sa
   await runProgram(() => Promise.resolve(), { config: {} });
   /** The argument of each command, by connection. */
   const connections: string[][] = [];
-  const server = new Server({ hostKeys: [keys.hostKey("lb-dc1").privateKey] }, (client) => {
+  const server = new ssh2.Server({ hostKeys: [keys.hostKey("lb-dc1").privateKey] }, (client) => {
     const commands: string[] = [];
     connections.push(commands);
     client.on("error", () => undefined).on("authentication", (context) => context.accept());

@@ -16,7 +16,7 @@ test("docs/cli.md matches the command definitions", () => {
 });
 
 test("every file in commands is a subcommand", () => {
-  const files = readdirSync(join(PACKAGE_ROOT, "cli", "commands")).map((file) => basename(file, ".ts"));
+  const files = readdirSync(join(PACKAGE_ROOT, "commands")).map((file) => basename(file, ".ts"));
   assert.deepEqual(files.sort(), NAMES.toSorted());
 });
 

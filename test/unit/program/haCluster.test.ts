@@ -3,7 +3,7 @@ import { after, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { local } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import program from "../../../index.ts";
+import { createCluster } from "../../../api.ts";
 import { HaCluster } from "../../../program/haCluster.ts";
 import { BOOKWORM, installCloudMocks, setMockImages } from "../../support/mockCloud.ts";
 import { runProgram } from "../../support/program.ts";
@@ -48,6 +48,6 @@ test("starts after its dependencies, and its dependents after its last server", 
 });
 
 test("a second cluster in a stack is refused", async () => {
-  const { error } = await runProgram(() => program().then(() => program(config)), { config, isPreview: true });
+  const { error } = await runProgram(() => createCluster().then(() => createCluster()), { config, isPreview: true });
   assert.match(error!, /only one cluster/);
 });

@@ -1,5 +1,9 @@
 import { formatTransparentBind } from "../../../tiers/balancer/formatTransparentBind.ts";
-import { effectiveDirectives, type HaproxyDirective, type HaproxySection } from "../../../tiers/balancer/parseHaproxy.ts";
+import {
+  effectiveDirectives,
+  type HaproxyDirective,
+  type HaproxySection,
+} from "../../../tiers/balancer/parseHaproxy.ts";
 import { canonicalIp, parseIp } from "../../../config/ip.ts";
 import type { Problem } from "../../../config/problems.ts";
 import type { Vip } from "../../../config/spec.ts";

@@ -2,7 +2,11 @@ import type { ConfigFile } from "../../../base/file.ts";
 import type { Problem } from "../../../config/problems.ts";
 import { internalPlanError, groupBy } from "../../../plan/lint/report.ts";
 import { type Plan, type PlannedServer, listServers } from "../../../plan/plan.ts";
-import { listExpectedNftablesSettings, listExpectedHaproxySettings, listExpectedKeepalivedSettings } from "./expected.ts";
+import {
+  listExpectedNftablesSettings,
+  listExpectedHaproxySettings,
+  listExpectedKeepalivedSettings,
+} from "./expected.ts";
 import { parseHaproxySettings, parseKeepalivedSettings, parseNftablesSettings } from "./parse.ts";
 
 const CHECKED_FILES = [

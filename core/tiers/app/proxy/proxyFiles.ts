@@ -3,7 +3,12 @@ import { renderSystemdSandbox } from "../../../base/confinement.ts";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
 import { CURRENT_RELEASE_SYMLINK } from "../runtime.ts";
 import { isStaticSite } from "../runtimeShorthands.ts";
-import { PROXIED_APP_ENDPOINT, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings.ts";
+import {
+  PROXIED_APP_ENDPOINT,
+  PROXY_RUNTIME_FOLDER,
+  type ProxySettings,
+  UPLOAD_SPOOL_FOLDER,
+} from "./proxySettings.ts";
 import { renderMainNginx, renderSharedNginx, renderSiteNginx } from "./renderNginx.ts";
 import { renderProxyHaproxy } from "./renderProxyHaproxy.ts";
 

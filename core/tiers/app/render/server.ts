@@ -3,7 +3,12 @@ import { type ConfigFile, file, secretFile } from "../../../base/file.ts";
 import { renderDeployKeyFiles } from "./deployKeys.ts";
 import { BASE_SYSCTLS, UNSENT_DATA_SYSCTL } from "../../../push/render/network.ts";
 import type { NftablesOptions } from "../../../push/render/nftables.ts";
-import { HEALTH_CHECKS_FILE, HEALTH_SETTINGS_FILE, renderHealthCheckList, renderHealthSettings } from "./healthChecks.ts";
+import {
+  HEALTH_CHECKS_FILE,
+  HEALTH_SETTINGS_FILE,
+  renderHealthCheckList,
+  renderHealthSettings,
+} from "./healthChecks.ts";
 import { renderTickleUnit } from "./tickle.ts";
 import {
   DATABASE_PASSWORD_FILE,

@@ -1,5 +1,13 @@
 import { readHostAddress, checkReservedAddress } from "../../../config/addresses.ts";
-import { networkContainsIp, formatIp, formatNetwork, networkSize, nthIp, type IpFamily, type Ip } from "../../../config/ip.ts";
+import {
+  networkContainsIp,
+  formatIp,
+  formatNetwork,
+  networkSize,
+  nthIp,
+  type IpFamily,
+  type Ip,
+} from "../../../config/ip.ts";
 import type { Problem } from "../../../config/problems.ts";
 import { hasKey, sortedEntries, type PartialStackFile } from "../../../config/schema/draft.ts";
 import { formatNameList } from "../../../config/schema/messages.ts";

@@ -1,5 +1,12 @@
 import { sortUnique } from "../../../base/sortUnique.ts";
-import { containsNetwork, formatEndpoint, type Network, networksOverlap, nthSubnet, parseNetwork } from "../../../config/ip.ts";
+import {
+  containsNetwork,
+  formatEndpoint,
+  type Network,
+  networksOverlap,
+  nthSubnet,
+  parseNetwork,
+} from "../../../config/ip.ts";
 import { toPublicAddress } from "../../../plan/addresses.ts";
 import { digestPem } from "../plan/lint/chain.ts";
 import type { Plan } from "../../../plan/plan.ts";

@@ -58,9 +58,11 @@ class MariadbDumpAdapter extends DumpAdapter {
   private readonly tables = new Set<string>();
   private readonly convertedTables = new Map<string, TableKeys>();
   private readonly collations = new DumpCollations(this);
+  private readonly database: string;
 
-  constructor(private readonly database: string) {
+  constructor(database: string) {
     super();
+    this.database = database;
   }
 
   protected scanToken(text: string, start: number): number {

@@ -12,8 +12,11 @@ export class DumpCollations {
   isFromMysql8 = false;
   private statedDefault?: string;
   private readonly tableCounts = new Map<string, number>();
+  private readonly report: DumpReport;
 
-  constructor(private readonly report: DumpReport) {}
+  constructor(report: DumpReport) {
+    this.report = report;
+  }
 
   /** Replaces MySQL 8 collations with the MariaDB collations that MariaDB 11.4 treats as their equivalents. */
   replaceNames(code: SqlToken[]): void {

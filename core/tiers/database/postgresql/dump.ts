@@ -26,7 +26,10 @@ export const POSTGRESQL_DUMP: DumpFormat = {
 };
 
 /** Starts the comment in which `ha-cluster export` states the database's locale. */
-const LOCALE_HEADER = readShellConstant("core/tiers/database/postgresql/server/backup-postgresql.sh", "PG_LOCALE_HEADER");
+const LOCALE_HEADER = readShellConstant(
+  "core/tiers/database/postgresql/server/backup-postgresql.sh",
+  "PG_LOCALE_HEADER",
+);
 
 const WHITESPACE_PATTERN = /[ \t\r\n]+/y;
 const SQL_WORD_PATTERN = /[\w\x80-\xff][\w$\x80-\xff]*/y;

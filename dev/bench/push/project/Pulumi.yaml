@@ -6,4 +6,4 @@ runtime:
   options:
     packagemanager: npm
     typescript: false
-main: main.js
+main: program.ts

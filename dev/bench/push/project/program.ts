@@ -1,4 +1,2 @@
+export { default } from "../../../../index.ts";
 import "./transform.ts";
-import program from "../../../../index.ts";
-
-export = program;

@@ -5,4 +5,4 @@ runtime:
   options:
     packagemanager: npm
     typescript: false
-main: main.js
+main: program.ts

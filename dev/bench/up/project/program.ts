@@ -1,3 +1,4 @@
+import "../../../../program/trimSdk.ts";
 import * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange } from "../../../../core/diff/change.ts";
 import { createRolloutRecord } from "../../../../core/diff/rollout.ts";

@@ -12,7 +12,7 @@ UV = "uv==0.14.1"
 REQUIREMENTS = LAB / "requirements.txt"  # of the OpenStack services
 TEST_REQUIREMENTS = LAB / "requirements-dev.txt"
 PYTHON = "/usr/bin/python3"  # Debian's, which only installs uv
-PYTHON_VERSION = (LAB.parent / ".python-version").read_text().strip()  # of the environments
+PYTHON_VERSION = (LAB.parents[1] / ".python-version").read_text().strip()  # of the environments
 
 
 def path() -> Path:

@@ -2,11 +2,15 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { until } from "../../../../clients/poll.ts";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
 import type { PlannedAppServer } from "../../../../core/plan/plan.ts";
 import { dualStack, type RawStack } from "../../../support/specs.ts";
 import { allowSampleApp, bootApp, pushApp } from "../../harness/apps.ts";
-import { assertDone, balancerSecretsBundle, ExternalClient, generateCertificate } from "../../harness/load-balancers.ts";
+import {
+  assertDone,
+  balancerSecretsBundle,
+  ExternalClient,
+  generateCertificate,
+} from "../../harness/load-balancers.ts";
 import type { Machine } from "../../harness/machine.ts";
 import { IPV4_ONLY, RENDERED_VIPS } from "../../harness/rendered.ts";
 import { Site } from "../../harness/site.ts";
@@ -53,12 +57,15 @@ export interface DeployOptions {
 /** A load balancer, application servers that run a test application, and a network of clients. */
 export class ServingCluster {
   readonly apps: Machine[] = [];
+  readonly site: Site;
+  readonly client: ExternalClient;
+  readonly balancer: Machine;
 
-  private constructor(
-    readonly site: Site,
-    readonly client: ExternalClient,
-    readonly balancer: Machine,
-  ) {}
+  private constructor(site: Site, client: ExternalClient, balancer: Machine) {
+    this.site = site;
+    this.client = client;
+    this.balancer = balancer;
+  }
 
   static async deploy(rendered: RenderedCluster, options: DeployOptions = {}): Promise<ServingCluster> {
     const site = Site.open();
@@ -134,7 +141,7 @@ export class ServingCluster {
 
   /** Runs `action` once all clients have started. Returns how often each outcome occurred; see clients.ts. */
   async withClients(plan: ClientPlan, action: () => Promise<unknown>): Promise<Record<string, number>> {
-    const program = ["--require", TYPESCRIPT_LOADER, join(import.meta.dirname, "clients.ts"), JSON.stringify(plan)];
+    const program = [join(import.meta.dirname, "clients.ts"), JSON.stringify(plan)];
     const child = spawn(...this.client.wrapCommand(process.execPath, ...program), {
       stdio: ["pipe", "pipe", "inherit"],
     });

@@ -7,7 +7,6 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exec } from "../../../../clients/exec.ts";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
 const DIGEST = `sha256:${"a".repeat(64)}`;
@@ -42,7 +41,7 @@ test("a tag is resolved with a token, as at Docker Hub and GitHub", async (t) =>
   const script = `const { resolveImageDigest } = require(${JSON.stringify(join(import.meta.dirname, "../../../../clients/images/resolveImageDigest.ts"))});
     const resolve = (tag, password) => resolveImageDigest({ host: "${host}", repository: "acme/shop", tag }, password && { user: "ann", password }).catch((error) => error.message);
     Promise.all([resolve("1.2", "right"), resolve("9", "right"), resolve("1.2", "wrong"), resolve("1.2")]).then((all) => console.log(all.join("\\n")));`;
-  const { stdout, stderr } = await exec(process.execPath, ["--require", TYPESCRIPT_LOADER, "-e", script], {
+  const { stdout, stderr } = await exec(process.execPath, ["-e", script], {
     env: { NODE_EXTRA_CA_CERTS: pem },
   });
   assert.equal(stderr, "");

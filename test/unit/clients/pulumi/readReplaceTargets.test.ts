@@ -7,7 +7,7 @@ import { ROOT } from "../../../../clients/lab/paths.ts";
 test("the targets come from the Pulumi process above the language host", () => {
   const program = `console.log(JSON.stringify(require("./clients/pulumi/readReplaceTargets.ts").readReplaceTargets()))`;
   // The trailing commands keep each shell alive as a parent.
-  const languageHost = `sh -c '"$NODE" --require ./program/startup/typescript.js -e "$PROGRAM"; true'; true`;
+  const languageHost = `sh -c '"$NODE" -e "$PROGRAM"; true'; true`;
   const options = [
     "up",
     "--replace",

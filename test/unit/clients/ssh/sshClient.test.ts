@@ -4,14 +4,14 @@ import { mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { type ParsedKey, Server, utils } from "ssh2";
+import ssh2, { type ParsedKey } from "ssh2";
 import { SshClient, FIRST_COMMAND } from "../../../../clients/ssh/sshClient.ts";
 import type { SshAccess } from "../../../../clients/pulumi/sshAccess.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 import { withSshAgent } from "../../../../clients/ssh/withSshAgent.ts";
 
 // OpenSSH's client and agent against one SSH server on loopback, which is both the jump host and the target.
-const newKey = () => utils.generateKeyPairSync("ecdsa", { bits: 256 });
+const newKey = () => ssh2.utils.generateKeyPairSync("ecdsa", { bits: 256 });
 const [hostKey, clientKey] = [newKey(), newKey()];
 const folder = temporaryFolder();
 /** The commands that the server received, each with the content of the client's temporary files at that time. */
@@ -20,13 +20,13 @@ let sessions: { user: string; command: string; files: string }[] = [];
 let logins: string[] = [];
 let port: number;
 
-const server = new Server({ hostKeys: [hostKey.private] }, (client) => {
+const server = new ssh2.Server({ hostKeys: [hostKey.private] }, (client) => {
   let user = "";
   client.on("error", () => undefined);
   client.on("authentication", (context) => {
     user = context.username;
     if (context.method === "none") logins.push(user);
-    const expected = (utils.parseKey(clientKey.public) as ParsedKey).getPublicSSH();
+    const expected = (ssh2.utils.parseKey(clientKey.public) as ParsedKey).getPublicSSH();
     if (context.method === "publickey" && context.key.data.equals(expected) && user !== "broken") context.accept();
     else context.reject(["publickey"]);
   });

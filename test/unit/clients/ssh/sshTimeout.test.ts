@@ -7,7 +7,7 @@ import { probeUrl } from "../../../../commands/verify/gather/endpoints.ts";
 import { bootTimeoutSeconds } from "../../../../components/machines/replaceFirstHostKey.ts";
 import { readSshTimeout } from "../../../../clients/ssh/sshTimeout.ts";
 import { withSshAgent } from "../../../../clients/ssh/withSshAgent.ts";
-import { utils } from "ssh2";
+import ssh2 from "ssh2";
 import { execOrThrow } from "../../../../clients/exec.ts";
 import { execInApp } from "../../../../commands/exec/execInApp.ts";
 import { printAppLogs } from "../../../../commands/logs/printAppLogs.ts";
@@ -47,7 +47,7 @@ test("`exec` and `logs`, which connect like `ssh`, give up on a silent server af
   await once(server, "listening");
   const sshAccess = {
     ssh: { app: `ssh -p ${(server.address() as AddressInfo).port} debian@127.0.0.1` },
-    sshPrivateKey: utils.generateKeyPairSync("ecdsa", { bits: 256 }).private,
+    sshPrivateKey: ssh2.utils.generateKeyPairSync("ecdsa", { bits: 256 }).private,
     sshKnownHosts: [],
   };
   process.env.HA_CLUSTER_SSH_TIMEOUT = "1";

@@ -9,7 +9,7 @@ const ROOT = join(import.meta.dirname, "../../../..");
 const EXAMPLES = join(ROOT, "docs", "examples");
 
 function plan(...args: string[]): Promise<ExecResult> {
-  return exec(process.execPath, [join(ROOT, "cli", "bin.js"), "plan", ...args], { cwd: ROOT });
+  return exec(process.execPath, [join(ROOT, "commands/bin.js"), "plan", ...args], { cwd: ROOT });
 }
 
 describe("`ha-cluster plan`", () => {

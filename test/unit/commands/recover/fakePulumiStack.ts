@@ -20,11 +20,13 @@ export class FakePulumiStack {
   lost = false;
   /** IDs of servers that exist, but that the cloud omits from its server list. */
   readonly unlistedServerIds = new Set<string | undefined>();
+  deployment: ExportedDeployment;
+  private readonly cloud: FakeCloud;
 
-  constructor(
-    public deployment: ExportedDeployment,
-    private readonly cloud: FakeCloud,
-  ) {}
+  constructor(deployment: ExportedDeployment, cloud: FakeCloud) {
+    this.deployment = deployment;
+    this.cloud = cloud;
+  }
 
   async run(unlock = false, environment = this.cloud.environment): Promise<RecoveryResult & { messages: string[] }> {
     const messages: string[] = [];

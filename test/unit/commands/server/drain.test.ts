@@ -32,8 +32,11 @@ class FakeBalancers {
   /** Called before each command is handled. */
   before: (balancer: string, words: string) => void = () => undefined;
   readonly controller = new AbortController();
+  private readonly servers: readonly string[];
 
-  constructor(private readonly servers: readonly string[] = ["app-1", "app-2"]) {}
+  constructor(servers: readonly string[] = ["app-1", "app-2"]) {
+    this.servers = servers;
+  }
 
   readonly actions: ServerDrainActions = {
     balancers: BALANCERS,

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatBackupsJson, formatReleasesJson, formatBackendStatusJson } from "../../../../commands/shared/jsonOutput.ts";
+import {
+  formatBackupsJson,
+  formatReleasesJson,
+  formatBackendStatusJson,
+} from "../../../../commands/shared/jsonOutput.ts";
 import { parseServerReleases } from "../../../../core/tiers/app/runningRelease.ts";
 import type { RotationState } from "../../../../clients/rotationState.ts";
 

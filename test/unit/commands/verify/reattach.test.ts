@@ -12,11 +12,10 @@ class FakeNovaServer {
   /** The number of calls that succeed before the caller is interrupted. */
   callsBeforeInterrupt = Infinity;
   refuses?: string;
+  ports: string[];
 
-  constructor(
-    public ports: string[],
-    status = "ACTIVE",
-  ) {
+  constructor(ports: string[], status = "ACTIVE") {
+    this.ports = ports;
     this.status = status;
   }
 

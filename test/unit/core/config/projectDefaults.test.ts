@@ -21,7 +21,7 @@ describe("defaults in Pulumi.yaml", () => {
     writeFileSync(projectFile, stringify({ name: "ha-cluster", config: { internal: { value: internal } } }));
     writeFileSync(stackFile, stringify({ config: { ...rest, datacenters } }));
     await execOrThrow(process.execPath, [
-      join(PACKAGE_ROOT, "cli", "bin.js"),
+      join(PACKAGE_ROOT, "commands/bin.js"),
       "plan",
       stackFile,
       "--file-only",

@@ -4,7 +4,12 @@ import { type CloudFacts, NO_CLOUD_FACTS } from "../../../../core/diff/change.ts
 import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
 import { fc } from "../../../support/randomCases.ts";
-import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements.ts";
+import {
+  ALL_SERVER_IDS,
+  replacedServerIds,
+  diffAgainstDefault,
+  stackWithZones,
+} from "../../../support/replacements.ts";
 import { dualStack, type RawStack } from "../../../support/specs.ts";
 import { SAMPLES } from "../../../support/samples.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";

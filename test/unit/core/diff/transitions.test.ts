@@ -12,7 +12,14 @@ import {
   ACCEPTED_QUORUM_RISK,
   withoutPort,
 } from "../../../support/changes.ts";
-import { CERTIFICATE, dualStack, stackOnExistingHosts, ipv4Only, specOf, type RawStack } from "../../../support/specs.ts";
+import {
+  CERTIFICATE,
+  dualStack,
+  stackOnExistingHosts,
+  ipv4Only,
+  specOf,
+  type RawStack,
+} from "../../../support/specs.ts";
 import { SAMPLES } from "../../../support/samples.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import { findCompatibleVrrpSettings, getPlannedVrrpSettings } from "../../../../core/tiers/balancer/diff/adverts.ts";

@@ -5,7 +5,12 @@ import { renderConfigTextByServer } from "../../../../core/diff/files.ts";
 import type { ZoneCapacity } from "../../../../core/diff/zoneMoves.ts";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
 import { fc } from "../../../support/randomCases.ts";
-import { ALL_SERVER_IDS, replacedServerIds, diffAgainstDefault, stackWithZones } from "../../../support/replacements.ts";
+import {
+  ALL_SERVER_IDS,
+  replacedServerIds,
+  diffAgainstDefault,
+  stackWithZones,
+} from "../../../support/replacements.ts";
 import { SAMPLES } from "../../../support/samples.ts";
 
 /** Each server's zone according to the state, for use as Nova's response. */

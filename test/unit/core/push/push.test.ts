@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, describe } from "node:test";
 import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { ROOT } from "../../../../clients/lab/paths.ts";
 
@@ -90,7 +90,7 @@ test("the name of a function called from another file contains a word from its o
   );
 });
 
-const SCRIPTS_FOLDER = join(ROOT, "core", "scripts");
+const SCRIPTS_FOLDER = join(ROOT, "core");
 
 /** Scripts that run only on servers created by the stack, which have Debian 12 or later. */
 const CLOUD_ONLY_SCRIPTS = [
@@ -105,8 +105,8 @@ const CLOUD_ONLY_SCRIPTS = [
   "galera-history.sh",
 ];
 
-const portableScripts = readdirSync(SCRIPTS_FOLDER, { recursive: true, encoding: "utf8" })
-  .filter((path) => path.endsWith(".sh") && !CLOUD_ONLY_SCRIPTS.includes(basename(path)))
+const portableScripts = globSync("{hosts,push,tiers/balancer}/**/*.sh", { cwd: SCRIPTS_FOLDER })
+  .filter((path) => !CLOUD_ONLY_SCRIPTS.includes(basename(path)))
   .map((path) => ({ path, text: readFileSync(join(SCRIPTS_FOLDER, path), "utf8").replace(/^\s*#.*$/gm, "") }));
 
 /** Features that are missing on hosts as old as Ubuntu 16.04 and 18.04. */
@@ -152,7 +152,7 @@ vrrp_instance VI_1 {
 `;
     const lowered = spawnSync(
       "sh",
-      ["-ec", `. ${join(SCRIPTS_FOLDER, "balancer", "theirs.sh")}; lower_vrrp_priorities`],
+      ["-ec", `. ${join(SCRIPTS_FOLDER, "tiers/balancer/server/theirs.sh")}; lower_vrrp_priorities`],
       {
         encoding: "utf8",
         input: found,

@@ -30,7 +30,10 @@ test("git checks out scripts with LF line endings even with core.autocrlf=true",
       cwd: folder.path,
       stdio: "pipe",
     });
-  copyFileSync(join(import.meta.dirname, "..", "..", "..", "..", ".gitattributes"), join(folder.path, ".gitattributes"));
+  copyFileSync(
+    join(import.meta.dirname, "..", "..", "..", "..", ".gitattributes"),
+    join(folder.path, ".gitattributes"),
+  );
   writeFileSync(SCRIPT, TEXT);
   git("init", "--quiet");
   git("add", ".gitattributes", "check.sh");

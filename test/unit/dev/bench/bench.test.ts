@@ -77,7 +77,7 @@ describe("benchmark variants of the configuration files", () => {
 describe("the benchmark's Ansible playbook", () => {
   const plan = planWithServerCount(MIN_CLUSTER_SIZE);
   const readWithImports = (name: string): string =>
-    readFileSync(join(ROOT, "bench", "push", "playbook", name), "utf8").replace(
+    readFileSync(join(ROOT, "dev/bench/push/playbook", name), "utf8").replace(
       /import_tasks: (\S+)/g,
       (_, imported: string) => readWithImports(imported),
     );

@@ -5,7 +5,6 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exec, execOrThrow } from "../../../../clients/exec.ts";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
 import { ROOT } from "../../../../clients/lab/paths.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
@@ -35,7 +34,7 @@ test("a unit test sends no request to the cloud that the shell's OS_CLOUD names"
     OS_CLOUD: "production",
     OS_CLIENT_CONFIG_FILE: cloudsYaml,
   };
-  const { code, stdout } = await exec(process.execPath, ["--require", TYPESCRIPT_LOADER, file], { cwd: ROOT, env });
+  const { code, stdout } = await exec(process.execPath, [file], { cwd: ROOT, env });
   assert.deepEqual(requests, []);
   assert.equal(code, 0, stdout);
 });
@@ -54,12 +53,7 @@ test("the set-up script of the tests, demo and benchmarks removes OS_* and PULUM
 });
 
 test("test files that are run directly remove OS_* and PULUMI_*", async () => {
-  const args = [
-    "--require",
-    TYPESCRIPT_LOADER,
-    "--print",
-    'require("./test/support/folder.ts"); Object.keys(process.env).join()',
-  ];
+  const args = ["--print", 'require("./test/support/folder.ts"); Object.keys(process.env).join()'];
   const names = await execOrThrow(process.execPath, args, { cwd: ROOT, env: inherited });
   assert.deepEqual(inheritedNames(names.trim().split(",")), ["KEPT"]);
 });

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { until } from "../../../../clients/poll.ts";
-import { TYPESCRIPT_LOADER } from "../../../../clients/project.ts";
 import type { MonitorSpec } from "../../../support/monitors/client.ts";
 import { computeWebSocketAccept } from "../../../support/monitors/openConnections.ts";
 import type { MonitorSummary } from "../../../support/monitors/lines.ts";
@@ -63,7 +62,7 @@ describe("HTTP connection monitors", () => {
   async function watch(kind: MonitorSpec["kind"], path: string): Promise<void> {
     const { port } = server.address() as AddressInfo;
     const order: MonitorSpec = { witness: kind, kind, url: `http://127.0.0.1:${port}${path}`, contains: "row=a" };
-    const args = ["--require", TYPESCRIPT_LOADER, CLIENT, JSON.stringify([order])];
+    const args = [CLIENT, JSON.stringify([order])];
     monitors = new ConnectionMonitors().add([kind], [process.execPath, args]);
     await monitors.waitUntilConnected();
   }

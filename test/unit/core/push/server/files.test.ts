@@ -12,7 +12,7 @@ const state = join(folder.path, "state");
 const live = join(folder.path, "live");
 
 function call(...lines: string[]): void {
-  const sourced = ["common.sh", "files.sh"].map((name) => `. ${join(ROOT, "core", "scripts", "push", name)}`);
+  const sourced = ["common.sh", "files.sh"].map((name) => `. ${join(ROOT, "core/push/server", name)}`);
   // files.sh derives its paths from STATE when it is sourced.
   const script = [sourced[0], `STATE=${state}`, sourced[1], ...lines].join("\n");
   const { status, stderr } = spawnSync("sh", ["-ec", script], { encoding: "utf8" });

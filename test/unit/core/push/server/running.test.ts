@@ -12,7 +12,7 @@ after(() => folder.remove());
 test("a process's start time keeps its 0.01 s precision after a long uptime", () => {
   const fields = ["S", ...Array<string>(18).fill("0"), "123456789", "0"]; // ticks since boot: two weeks
   writeFileSync(join(folder.path, "stat"), `700 (a) name) ${fields.join(" ")}\n`);
-  const running = join(ROOT, "core", "scripts", "push", "running.sh");
+  const running = join(ROOT, "core/push/server/running.sh");
   const { stdout } = spawnSync("sh", ["-ec", `. ${running}; running_process_start_time ..${folder.path}`], {
     encoding: "utf8",
   });

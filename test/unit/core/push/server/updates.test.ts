@@ -14,7 +14,7 @@ const PATH = `${folder.path}:${process.env.PATH}`;
 /** Runs `install_package_updates` with an apt upgrade that succeeds or fails, and returns the calls that it made. */
 function update(upgraded: boolean): string[] {
   writeFileSync(join(folder.path, "apt-get"), '#!/bin/sh\necho "$*"\nexit 1\n', { mode: 0o755 });
-  const script = `INCOMING=/nowhere; . ${join(ROOT, "core", "scripts", "push", "updates.sh")}
+  const script = `INCOMING=/nowhere; . ${join(ROOT, "core/push/server/updates.sh")}
     for name in packages_block_role_daemons repair_broken_packages packages_allow_daemon_starts; do eval "$name() { :; }"; done
     packages_run_apt() { echo "$*"; ${upgraded}; }
     fail_with_package_log() { echo failed; exit 1; }
@@ -50,7 +50,7 @@ test("an update is reported as pending if the package is excluded from unattende
   writeFileSync(join(folder.path, "dpkg-query"), DPKG, { mode: 0o755 });
   writeFileSync(join(folder.path, "apt-cache"), APT, { mode: 0o755 });
   writeFileSync(join(folder.path, "packages"), "keepalived 1\n");
-  const inspect = readFileSync(join(ROOT, "core", "scripts", "inspect", "inspect.sh"), "utf8");
+  const inspect = readFileSync(join(ROOT, "commands/verify/inspect/inspect.sh"), "utf8");
   const [defined] = /^list_pending_updates\(\) \{[^]*?^\}$/m.exec(inspect)!;
   const script = defined.replace("/etc/ha-cluster", folder.path).replace("/etc/apt/apt.conf.d", folder.path);
   const waiting = (text: string): string => {

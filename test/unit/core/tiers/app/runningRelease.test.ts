@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nameNextRebuild, type ServerReleases, planReleaseSwitch } from "../../../../../core/tiers/app/runningRelease.ts";
+import {
+  nameNextRebuild,
+  type ServerReleases,
+  planReleaseSwitch,
+} from "../../../../../core/tiers/app/runningRelease.ts";
 
 const serverWithRelease = (name: string, running: string, previous?: string): ServerReleases => ({
   ...{ name, running, installed: ["new", "old", "older"] },

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planDatabaseBackends, planDatabaseFrontends } from "../../../../../core/tiers/balancer/plan/databaseProxies.ts";
+import {
+  planDatabaseBackends,
+  planDatabaseFrontends,
+} from "../../../../../core/tiers/balancer/plan/databaseProxies.ts";
 import { warnTooManyDatabaseConnections } from "../../../../../core/tiers/balancer/plan/lint/connections.ts";
 import { createPlan } from "../../../../../core/plan/plan.ts";
 import { summarizeChange } from "../../../../support/summarizeChange.ts";

@@ -11,7 +11,7 @@ after(() => folder.remove());
 
 test("the conntrack table limit grows with the server's memory, and is never lowered", () => {
   writeFileSync(join(folder.path, "meminfo"), "MemTotal:        2030360 kB\nMemFree:          999999 kB\n");
-  const script = readFileSync(join(ROOT, "core", "scripts", "system", "connection-table.sh"), "utf8");
+  const script = readFileSync(join(ROOT, "core/push/server/system/connection-table.sh"), "utf8");
   const here = script
     .replace("/proc/meminfo", `${folder.path}/meminfo`)
     .replace(/\/proc\/sys\S+/, `${folder.path}/max`);

@@ -16,7 +16,14 @@ import { listDistinctSites, planServedSite } from "../../../../../../core/tiers/
 import { describeLostAccess } from "../../../../../../core/tiers/balancer/diff/describeLostAccess.ts";
 import { DerivedSecrets } from "../../../../../../core/secrets/derive.ts";
 import { SAMPLES } from "../../../../../support/samples.ts";
-import { CERTIFICATE, dualStack, ipv4Only, type RawStack, specOf, stackOnExistingHosts } from "../../../../../support/specs.ts";
+import {
+  CERTIFICATE,
+  dualStack,
+  ipv4Only,
+  type RawStack,
+  specOf,
+  stackOnExistingHosts,
+} from "../../../../../support/specs.ts";
 import { stateOf, stateOfHosts } from "../../../../../support/state.ts";
 
 const WWW = { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1" };

@@ -10,7 +10,7 @@ import { prepareRoleScripts } from "../../../../../support/role.ts";
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-const SCRIPTS_FOLDER = join(ROOT, "core", "scripts");
+const SCRIPTS_FOLDER = join(ROOT, "core/tiers/balancer/server");
 
 /** The columns of "show servers state": haproxy 2.2's, and what 2.4 added. */
 const COLUMNS =
@@ -32,7 +32,7 @@ backend web
 `;
 
 function sh(script: string): string {
-  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} ROLLING_BACK=; . ${join(SCRIPTS_FOLDER, "balancer", "haproxy-state.sh")}`;
+  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} ROLLING_BACK=; . ${join(SCRIPTS_FOLDER, "haproxy-state.sh")}`;
   const { stdout, stderr, status } = spawnSync("sh", ["-ec", `${start}; ${script}`], { encoding: "utf8" });
   assert.equal(status, 0, stderr);
   return stdout;

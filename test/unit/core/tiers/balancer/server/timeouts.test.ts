@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ROOT } from "../../../../../../clients/lab/paths.ts";
 
 function parseLongestTimeouts(...lines: string[]): string {
-  const script = `. ${join(ROOT, "core", "scripts", "balancer", "timeouts.sh")}; longest_timeouts`;
+  const script = `. ${join(ROOT, "core/tiers/balancer/server/timeouts.sh")}; longest_timeouts`;
   return spawnSync("sh", ["-c", script], { input: lines.join("\n"), encoding: "utf8" }).stdout;
 }
 

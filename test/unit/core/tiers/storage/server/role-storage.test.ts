@@ -8,10 +8,10 @@ const CORE = join(import.meta.dirname, "../../../../../../core");
 
 /** Runs `script` with the functions of a storage server. Each wait makes a single attempt. */
 function runOnStorageServer(script: string) {
-  const setup = `. ${CORE}/scripts/push/common.sh
-    . ${CORE}/tiers/storage/node/drbd.sh
-    . ${CORE}/tiers/storage/node/pacemaker.sh
-    eval "$(grep -v '^\\. ' ${CORE}/tiers/storage/node/role-storage.sh)"
+  const setup = `. ${CORE}/push/server/common.sh
+    . ${CORE}/tiers/storage/server/drbd.sh
+    . ${CORE}/tiers/storage/server/pacemaker.sh
+    eval "$(grep -v '^\\. ' ${CORE}/tiers/storage/server/role-storage.sh)"
     PATH=$PATH:/usr/sbin
     storage_poll() { shift && "$@"; }`;
   return spawnSync("sh", ["-c", `${setup}\n${script}`], { encoding: "utf8" });

@@ -15,7 +15,7 @@ const orderFile = join(run, "notify-VG_1");
 
 // Copies the real scripts with their paths redirected to the temporary folder. `ip` and `logger` are stubs.
 for (const name of ["notify.sh", "vips.sh"]) {
-  const text = readFileSync(join(ROOT, "core", "scripts", "keepalived", name), "utf8");
+  const text = readFileSync(join(ROOT, "core/tiers/balancer/server/keepalived", name), "utf8");
   const moved = text.replaceAll("/run/ha-cluster", run).replaceAll(/\/(etc|var\/lib)\/ha-cluster/g, folder.path);
   writeFileSync(join(folder.path, name), moved, { mode: 0o755 });
 }

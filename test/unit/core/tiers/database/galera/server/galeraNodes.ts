@@ -36,8 +36,10 @@ afterEach(() => folder.remove());
 /** A fake database server that runs the real scripts, with all paths redirected into a temporary folder. */
 export class FakeGaleraNode {
   readonly root: string;
+  readonly address: Address;
 
-  constructor(readonly address: Address) {
+  constructor(address: Address) {
+    this.address = address;
     this.root = join(folder.path, address);
     for (const name of NEEDED_SCRIPTS) this.writeFile(`bin/${name}`, this.script(name));
     for (const [name, text] of Object.entries(COMMAND_STUBS)) this.writeFile(`bin/${name}`, `#!/bin/sh\n${text}\n`);

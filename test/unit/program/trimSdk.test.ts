@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { execOrThrow } from "../../../../clients/exec.ts";
-import { PACKAGE_ROOT } from "../../../../clients/project.ts";
+import { execOrThrow } from "../../../clients/exec.ts";
+import { PACKAGE_ROOT } from "../../../clients/project.ts";
 
 test("the SDK loads the compiler only once a program serializes a function, and keeps all its exports", async () => {
-  const script = `require("./program/startup/trimSdk");
+  const script = `require("./program/trimSdk.ts");
     const { runtime } = require("@pulumi/pulumi");
     const isLoaded = () => Object.keys(require.cache).some((path) => /typescript-shim|arborist/.test(path));
     const wasLoaded = isLoaded();
@@ -16,7 +16,7 @@ test("the SDK loads the compiler only once a program serializes a function, and 
 });
 
 test("the traces that the SDK records omit ha-cluster's files, while real errors keep them", async () => {
-  const script = `require("./program/startup");
+  const script = `require("./program/trimSdk.ts");
     const { requireSuccess } = require("./clients/exec.ts");
     const mentionsUs = (error) => error.stack.includes("clients/exec.ts");
     let recorded;

@@ -1,3 +1,0 @@
-// As ../../../main.js.
-require("../../../program/startup");
-module.exports = require("./program.ts");

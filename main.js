@@ -1,3 +1,0 @@
-// The entry point for the `pulumi` CLI.
-require("./program/startup");
-module.exports = require("./index.ts");
