@@ -1,7 +1,7 @@
 import "../dev/harness/isolateEnvironment.ts";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ROOT } from "../clients/lab/paths.ts";
+import { ROOT } from "../dev/harness/lab/paths.ts";
 import { AREAS } from "./areas.ts";
 import { removeLeftovers } from "./cloud/harness/leftovers.ts";
 import { ciSuite, defaultSuite, integrationSuite, longSuite, selectableSuite, unitSuite } from "./suites.ts";

@@ -8,9 +8,6 @@ import { deployedLayout } from "../../core/diff/deployedLayout.ts";
 import { renderDrillReport } from "./report/page.ts";
 import { buildMetricRows } from "./report/rows.ts";
 import { renderTimeline } from "./report/timeline.ts";
-import { createLabPowerControl } from "./faults/labCloud.ts";
-import { buildLabClientCommand, Lab } from "../../clients/lab/lab.ts";
-import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../clients/lab/paths.ts";
 import { faultByName, faults } from "./faults/index.ts";
 import { type PowerControl, createOpenStackPowerControl } from "./faults/cloud.ts";
 import { Fleet } from "../../clients/ssh/fleet.ts";
@@ -22,7 +19,7 @@ import { checkFailoverGuarantees } from "./guarantees.ts";
 import { listDrillTargets, listDrillVips } from "./targets.ts";
 import { resolveCloudAccess } from "../../clients/openstack/session.ts";
 import { findDataServiceUnderTest, mayLoseWrites } from "./writes.ts";
-import { findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project.ts";
+import { findProjectFolder, IS_INSTALLED_PACKAGE, PACKAGE_ROOT } from "../../clients/project.ts";
 import { readDeployedCluster } from "../../clients/pulumi/deployed.ts";
 import { readProgramArgs } from "../../clients/pulumi/readProgramArgs.ts";
 import { Stack } from "../../clients/pulumi/stack.ts";
@@ -93,8 +90,8 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
   const file = options.configFile ?? join(findProjectFolder(), getStackFilePath(stackName, project));
   const { raw, cloud, region, problems } = readStackFile(file, project);
   if (problems.length > 0) throw new Error(formatProblems(problems, file));
-  const lab = findLabCloud(cloud);
-  const stack = await openStack(stackName, lab);
+  const site = await selectDrillSite(cloud);
+  const stack = await site.openStack(stackName);
   const deployed = await stack.deployed();
   const { config = raw, provider = { cloud, region } } = (await readProgramArgs(stack, raw, deployed)) ?? {};
   const plan = planDrilledCluster(config, stackName, deployedLayout(deployed));
@@ -105,14 +102,14 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
   const folder = createPrivateFolder("drill");
   await using fleet = await Fleet.open(stack);
   return await withOperationLock(stack, await readDeployedCluster(stack), ["drill", options.fault], () =>
-    runDrill({ stackName, plan, lab, provider, fleet, certificateFolder: folder }, options),
+    runDrill({ stackName, plan, site, provider, fleet, certificateFolder: folder }, options),
   );
 }
 
 interface DrillContext {
   stackName: string;
   plan: Plan;
-  lab: Lab | undefined;
+  site: DrillSite;
   /** The settings of the OpenStack provider. */
   provider: Record<string, unknown>;
   fleet: Fleet;
@@ -121,7 +118,7 @@ interface DrillContext {
 }
 
 async function runDrill(context: DrillContext, options: DrillOptions): Promise<number> {
-  const { stackName, plan, lab, provider, fleet, certificateFolder: folder } = context;
+  const { stackName, plan, site, provider, fleet, certificateFolder: folder } = context;
   const { hold, rate } = options;
   const fault = faultByName(options.fault);
   const vips = listDrillVips(plan);
@@ -141,7 +138,7 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
     console.log(`The watchdog may RESET ${server}. If it is the primary, shared folders pause until NFS has moved.`);
   if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
 
-  const cloud = fault.needs === "cloud" ? await connectToCloud(lab, provider) : undefined;
+  const cloud = fault.needs === "cloud" ? await site.connectToCloud(provider) : undefined;
   const printStopping = (): void => console.log("\nStopping the drill. Wait until the fault has been undone.");
   setInterruptHandlers({ onFirstSignal: printStopping, onRepeatedSignal: printStopping });
   const trial = await conductDrill(
@@ -152,7 +149,7 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
       hasCheckers: plan.loadBalancers[0]!.syncGroup.files.length > 0,
       log: (text) => console.log(text),
       ...(cloud === undefined ? {} : { cloud }),
-      ...chooseTestClientLauncher(options.from, lab),
+      via: parseCommandPrefix(options.from) ?? site.via,
     },
     fault,
   );
@@ -188,30 +185,26 @@ function planDrilledCluster(
   return plan;
 }
 
-/** Returns a client for the local lab cloud if `cloud` names it. The installed package does not include the lab. */
-function findLabCloud(cloud: unknown): Lab | undefined {
-  const project = /^lab-(dev|test)$/.exec(String(cloud))?.[1] as "dev" | "test" | undefined;
-  return project === undefined || IS_INSTALLED_PACKAGE ? undefined : new Lab(project);
+/** How a drill reaches the stack's state, the cloud and the VIPs. */
+export interface DrillSite {
+  openStack(name: string): Promise<Stack>;
+  connectToCloud(provider: Record<string, unknown>): Promise<PowerControl>;
+  via?: TrafficOptions["via"];
 }
 
-/** Opens the Pulumi stack. A lab cloud stack uses the lab's state and passphrase unless PULUMI_BACKEND_URL is set. */
-async function openStack(name: string, lab: Lab | undefined): Promise<Stack> {
-  if (!lab || process.env.PULUMI_BACKEND_URL !== undefined) return Stack.openExisting({ name });
-  const environment = await lab.environment();
-  return Stack.openExisting({ name, state: getLabStackStateFolder(name), passphrase: LAB_PASSPHRASE, environment });
+async function selectDrillSite(cloud: unknown): Promise<DrillSite> {
+  // Only a checkout has the lab cloud. The path is computed, so that the package's build doesn't follow it.
+  if (!IS_INSTALLED_PACKAGE && (cloud === "lab-dev" || cloud === "lab-test")) {
+    const path = join(PACKAGE_ROOT, "dev/harness/lab/drillSite.ts");
+    return ((await import(path)) as { createLabDrillSite(cloud: string): DrillSite }).createLabDrillSite(cloud);
+  }
+  return {
+    openStack: (name) => Stack.openExisting({ name }),
+    connectToCloud: (provider) => createOpenStackPowerControl(resolveCloudAccess(provider, process.env)),
+  };
 }
 
-function connectToCloud(lab: Lab | undefined, provider: Record<string, unknown>): Promise<PowerControl> {
-  if (lab) return createLabPowerControl(lab);
-  return createOpenStackPowerControl(resolveCloudAccess(provider, process.env));
-}
-
-/**
- * Chooses where the drill's load generator runs: through the `--from` command, in the lab's client network, or on this
- * machine.
- */
-function chooseTestClientLauncher(prefix: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {
-  const [program, ...args] = (prefix ?? "").split(/\s+/).filter((word) => word !== "");
-  if (program !== undefined) return { via: (...command) => [program, [...args, ...command]] };
-  return lab ? { via: buildLabClientCommand } : {};
+function parseCommandPrefix(prefix = ""): TrafficOptions["via"] {
+  const [program, ...args] = prefix.split(/\s+/).filter((word) => word !== "");
+  return program === undefined ? undefined : (...command) => [program, [...args, ...command]];
 }

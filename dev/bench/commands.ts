@@ -2,7 +2,7 @@ import "../harness/isolateEnvironment.ts";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { exec } from "../../clients/exec.ts";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../harness/lab/paths.ts";
 import { createPrivateFolder } from "../../clients/privateFolder.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { ensureDeployed } from "../../test/cloud/harness/ensureDeployed.ts";

@@ -4,7 +4,7 @@ import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, st
 import { join, resolve } from "node:path";
 import { createSync as createTar } from "tar";
 import { execOrThrow } from "../../clients/exec.ts";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../harness/lab/paths.ts";
 import { createPrivateFolder } from "../../clients/privateFolder.ts";
 import { requestFromClient } from "../harness/http.ts";
 import { removeLeftovers } from "../../test/cloud/harness/leftovers.ts";

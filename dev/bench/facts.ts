@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { cpus, loadavg, totalmem } from "node:os";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../harness/lab/paths.ts";
 import { execOrThrow } from "../../clients/exec.ts";
 
 /** Describes the hardware, system load and software versions that affect the results. */

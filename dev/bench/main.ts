@@ -1,7 +1,7 @@
 import "../harness/isolateEnvironment.ts";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../harness/lab/paths.ts";
 import { measureClusterCreation } from "./build.ts";
 import { describeBenchmarkEnvironment } from "./facts.ts";
 import { measurePlanAndRenderTime, type PlanBenchmarkResult } from "./plan.ts";

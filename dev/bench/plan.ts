@@ -3,7 +3,7 @@ import { renderConfigTextByServer } from "../../core/diff/files.ts";
 import { readStackFile } from "../../core/config/readStackFile.ts";
 import { formatProblems } from "../../core/config/problems.ts";
 import { temporaryFolder } from "../../test/support/folder.ts";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../harness/lab/paths.ts";
 import { StackFile } from "../harness/stackFile.ts";
 import { readNodeFiles } from "../../core/push/readNodeFiles.ts";
 import { execOrThrow } from "../../clients/exec.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../clients/vipHolders.ts";
 import type { SampleAppResponse, HttpOptions } from "./http.ts";
 import { requestFromClient } from "./http.ts";
-import { Lab } from "../../clients/lab/lab.ts";
+import { Lab } from "./lab/lab.ts";
 import { until } from "../../clients/poll.ts";
 
 export type IpFamily = "ipv4" | "ipv6";

@@ -1,5 +1,5 @@
 import { exec } from "../../clients/exec.ts";
-import type { Lab } from "../../clients/lab/lab.ts";
+import type { Lab } from "./lab/lab.ts";
 
 export interface CurlResponse {
   status: number;

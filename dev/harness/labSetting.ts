@@ -5,8 +5,8 @@ import type { DrillSetup } from "../../commands/drill/runTrial.ts";
 import { listDrillTargets, listDrillVips } from "../../commands/drill/targets.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { validateAndPlan } from "../../core/plan/load.ts";
-import { createLabPowerControl } from "../../commands/drill/faults/labCloud.ts";
-import { buildLabClientCommand, type Lab } from "../../clients/lab/lab.ts";
+import { createLabPowerControl } from "./lab/powerControl.ts";
+import { buildLabClientCommand, type Lab } from "./lab/lab.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 
 export interface LabDrillSetup extends DrillSetup {

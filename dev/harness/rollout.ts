@@ -3,7 +3,7 @@ import { until } from "../../clients/poll.ts";
 import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
 import { type TrafficTarget, Traffic } from "../../commands/drill/traffic/traffic.ts";
 import type { LabCluster, IpFamily } from "./cluster.ts";
-import { buildLabClientCommand } from "../../clients/lab/lab.ts";
+import { buildLabClientCommand } from "./lab/lab.ts";
 import { type VrrpHistory, readVrrpHistory } from "./mastership.ts";
 
 /** The client requests and VRRP state changes observed during one `pulumi up` or other change. */

@@ -14,7 +14,7 @@ import {
 import { until } from "../../clients/poll.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
-import { groupFailures } from "../../commands/drill/traffic/summary.ts";
+import { groupFailures } from "../../dev/harness/summarizeAttempts.ts";
 import { lab, STACK_NAME, openTestStack, stackFile } from "./harness/support.ts";
 import { temporaryFolder } from "../support/folder.ts";
 import { stolenCpuFraction, withCpuReadings } from "../support/cpuSteal.ts";

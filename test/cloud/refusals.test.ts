@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../dev/harness/stackFile.ts";
-import { Lab } from "../../clients/lab/lab.ts";
+import { Lab } from "../../dev/harness/lab/lab.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../support/folder.ts";
 import { readStateResources, snapshotServers, withForcedReplacement } from "./harness/deployedResources.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { requestFromClient } from "../../dev/harness/http.ts";
 import { type StackFile } from "../../dev/harness/stackFile.ts";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../support/folder.ts";
 import { writeRelease } from "../support/sampleReleases.ts";
 import { RandomInterruptions } from "./harness/randomInterruptions.ts";

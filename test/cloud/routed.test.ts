@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { buildLabClientCommand } from "../../clients/lab/lab.ts";
+import { buildLabClientCommand } from "../../dev/harness/lab/lab.ts";
 import { until } from "../../clients/poll.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import type { ClusterSummary } from "../../core/plan/describe.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/poll.ts";
 import { ACCESS_LOG_PORT } from "../../core/tiers/balancer/plan/accessLog.ts";
 import { createPlan } from "../../core/plan/plan.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { dualStack, specOf } from "../support/specs.ts";
 import { HaproxySandbox } from "./harness/haproxySandbox.ts";

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/poll.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 import { OverlayRoot } from "./harness/overlayRoot.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/poll.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { dualStack, specOf } from "../support/specs.ts";

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/poll.ts";
 import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/osReleases.ts";
 import type { Daemon } from "./harness/daemon.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { specOf, stackOnExistingHosts } from "../support/specs.ts";
 import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "./harness/application.ts";
 import { replaceOrThrow, renderFixture, readSampleApp } from "./harness/bundles.ts";
 import {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { HostKeyReplacement } from "../../components/machines/replaceFirstHostKey.ts";
 import { exec } from "../../clients/exec.ts";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { DerivedSecrets } from "../../core/secrets/derive.ts";
 import { sshFingerprint } from "../../core/secrets/openssh.ts";
 import type { Machine } from "./harness/machine.ts";

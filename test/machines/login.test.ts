@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { DerivedSecrets } from "../../core/secrets/derive.ts";
 import type { KeyPair } from "../../core/secrets/openssh.ts";
 import type { Machine } from "./harness/machine.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { join } from "node:path";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/poll.ts";
 import {
   type App,

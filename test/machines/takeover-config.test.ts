@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { readScript } from "../../core/push/readNodeFiles.ts";
-import { ROOT } from "../../clients/lab/paths.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { findDroppedConfigRules } from "../../program/hosts/takeover/checkTakeover.ts";
 import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/hostConfig.ts";
 import { renderBalancerAdoptionSettings } from "../../core/hosts/render/existing.ts";

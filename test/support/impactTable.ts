@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../clients/lab/paths.ts";
-import type { FailureSeries } from "../../commands/drill/traffic/summary.ts";
+import { ROOT } from "../../dev/harness/lab/paths.ts";
+import type { FailureSeries } from "../../dev/harness/summarizeAttempts.ts";
 import type { MonitorSummary } from "./monitors/lines.ts";
 
 /** The measured effect of one change on clients. Times are in milliseconds, except for `seconds`. */

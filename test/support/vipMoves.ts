@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
-import { groupFailures } from "../../commands/drill/traffic/summary.ts";
+import { groupFailures } from "../../dev/harness/summarizeAttempts.ts";
 
 /*
  * Load balancers on existing hosts have no relay (docs/fail-over.md), so requests that are in flight when a VIP moves

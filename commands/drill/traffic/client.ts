@@ -3,7 +3,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { constants, setPriority } from "node:os";
 import { type ConnectionOptions, createSecureContext, type SecureContext } from "node:tls";
-import type { RequestResultBatch, ClientTarget, TrafficClientConfig, RequestResultRow } from "./protocol.ts";
+import type { RequestResultRow, TrafficClientConfig, TrafficTarget } from "./traffic.ts";
 
 /**
  * The load generator process. It opens connections at a fixed rate, without waiting for earlier responses (open loop).
@@ -56,7 +56,7 @@ class TrafficClient {
     }
   }
 
-  private sendRequest(index: number, target: ClientTarget, due: number): void {
+  private sendRequest(index: number, target: TrafficTarget, due: number): void {
     const sent = performance.now();
     this.openRequestCount++;
     let isRecorded = false;
@@ -98,10 +98,8 @@ class TrafficClient {
   }
 
   private flushResults(): void {
-    const { user, system } = process.cpuUsage();
-    const batch: RequestResultBatch = { rows: this.rows, cpu: (user + system) / 1e6 };
+    process.stdout.write(`${JSON.stringify(this.rows)}\n`);
     this.rows = [];
-    process.stdout.write(`${JSON.stringify(batch)}\n`);
   }
 }
 
@@ -113,7 +111,7 @@ const SEND_TIMER_INTERVAL_MS = 1;
 const FLUSH_INTERVAL_MS = 100;
 
 function describeBadResponse(
-  { status, statusPattern, contains }: ClientTarget,
+  { status = 200, statusPattern, contains }: TrafficTarget,
   actualStatus: number | undefined,
   body: string,
 ): string | undefined {

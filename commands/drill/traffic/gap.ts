@@ -22,12 +22,6 @@ export interface OutageStatistics {
   longest: number;
 }
 
-/**
- * A request slower than this many milliseconds hit an outage, even if it succeeded: TCP retransmits a lost SYN after 1
- * s (RFC 6298).
- */
-export const RETRANSMISSION_THRESHOLD_MS = 900;
-
 export function measureOutage(attempts: readonly RequestAttempt[]): OutageStatistics {
   const sorted = attempts.toSorted((a, b) => a.at - b.at);
   let gapStart = (sorted.find(({ ok }) => ok) ?? sorted[0])?.at ?? 0;
@@ -37,15 +31,4 @@ export function measureOutage(attempts: readonly RequestAttempt[]): OutageStatis
     if (ok) gapStart = at;
   }
   return { sent: attempts.length, failed: attempts.filter(({ ok }) => !ok).length, longest: Math.round(longest) };
-}
-
-/** Measures the failed requests and the longest outage for each URL, in the order of their first requests. */
-export function measureOutagesByUrl(attempts: readonly RequestAttempt[]): Map<string, OutageStatistics> {
-  const byUrl = new Map<string, RequestAttempt[]>();
-  for (const attempt of attempts) {
-    const urlAttempts = byUrl.get(attempt.url);
-    if (urlAttempts) urlAttempts.push(attempt);
-    else byUrl.set(attempt.url, [attempt]);
-  }
-  return new Map([...byUrl].map(([url, each]) => [url, measureOutage(each)]));
 }

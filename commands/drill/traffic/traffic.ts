@@ -5,7 +5,6 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { IS_INSTALLED_PACKAGE } from "../../../clients/project.ts";
 import type { RequestAttempt } from "./gap.ts";
-import type { RequestResultBatch, TrafficClientConfig } from "./protocol.ts";
 
 export interface TrafficTarget {
   url: string;
@@ -35,6 +34,20 @@ export interface TrafficOptions {
   via?: (...command: string[]) => [file: string, args: string[]];
 }
 
+/** The configuration of the load generator process, passed as JSON in its only argument. */
+export interface TrafficClientConfig {
+  /** `ca` is the content of `caFile`. */
+  targets: (TrafficTarget & { ca: string | undefined })[];
+  perSecond: number;
+  timeout: number;
+}
+
+/**
+ * The result of one request: the target's index, the scheduled time, the sending delay, the duration and any error. An
+ * array is used because, at 800 requests per second, objects would cost more CPU than the requests.
+ */
+export type RequestResultRow = [target: number, at: number, late: number, milliseconds: number, error?: string];
+
 const LOAD_GENERATOR = join(import.meta.dirname, IS_INSTALLED_PACKAGE ? "client.js" : "client.ts");
 
 /**
@@ -44,8 +57,6 @@ const LOAD_GENERATOR = join(import.meta.dirname, IS_INSTALLED_PACKAGE ? "client.
  */
 export class Traffic {
   readonly attempts: RequestAttempt[] = [];
-  /** The CPU time that the load generator process has used so far, in seconds. */
-  cpuSeconds = 0;
   /** The number of successful requests since the last failure, for each target URL. */
   private readonly consecutiveSuccesses: number[];
   private readonly child: ChildProcessByStdio<Writable, Readable, null>;
@@ -60,15 +71,7 @@ export class Traffic {
     this.targets = targets;
     this.consecutiveSuccesses = targets.map(() => 0);
     const clientConfig: TrafficClientConfig = {
-      targets: targets.map(({ url, caFile, servername, host, status = 200, statusPattern, contains }) => ({
-        url,
-        status,
-        ...(statusPattern === undefined ? {} : { statusPattern }),
-        ...(caFile === undefined ? {} : { ca: readFileSync(caFile, "utf8") }),
-        ...(servername === undefined ? {} : { servername }),
-        ...(host === undefined ? {} : { host }),
-        ...(contains === undefined ? {} : { contains }),
-      })),
+      targets: targets.map((target) => ({ ...target, ca: target.caFile && readFileSync(target.caFile, "utf8") })),
       perSecond,
       timeout,
     };
@@ -83,7 +86,7 @@ export class Traffic {
     this.child.stdin.on("error", () => undefined);
     const outputRead = new Promise<void>((resolve) => {
       createInterface({ input: this.child.stdout })
-        .on("line", (line) => this.recordBatch(JSON.parse(line) as RequestResultBatch))
+        .on("line", (line) => this.recordBatch(JSON.parse(line) as RequestResultRow[]))
         .on("close", resolve);
     });
     this.closed = new Promise((resolve, reject) => {
@@ -119,8 +122,7 @@ export class Traffic {
     return this.attempts.sort((a, b) => a.at - b.at);
   }
 
-  private recordBatch({ rows, cpu }: RequestResultBatch): void {
-    this.cpuSeconds = cpu;
+  private recordBatch(rows: RequestResultRow[]): void {
     for (const [target, at, sendDelayMs, milliseconds, error] of rows) {
       const ok = error === undefined;
       this.consecutiveSuccesses[target] = ok ? this.consecutiveSuccesses[target]! + 1 : 0;

@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { Lab } from "../../../clients/lab/lab.ts";
-import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { Lab } from "../../harness/lab/lab.ts";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../harness/lab/paths.ts";
 import { Fleet } from "../../../clients/ssh/fleet.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { AnsibleRunner } from "./ansible.ts";

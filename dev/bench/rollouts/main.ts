@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { LabCluster } from "../../harness/cluster.ts";
-import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../harness/lab/paths.ts";
 import { deployUnderTraffic } from "../../harness/rollout.ts";
 import { StackFile } from "../../harness/stackFile.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";

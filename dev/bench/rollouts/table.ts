@@ -1,6 +1,6 @@
 import type { IpFamily } from "../../harness/cluster.ts";
 import type { MeasuredRollout } from "../../harness/rollout.ts";
-import { groupFailures, type TrafficSummary, summarizeAttempts } from "../../../commands/drill/traffic/summary.ts";
+import { groupFailures, type TrafficSummary, summarizeAttempts } from "../../harness/summarizeAttempts.ts";
 
 const PROTOCOL_COLUMNS = ["IPv4 HTTP", "IPv4 HTTPS", "IPv6 HTTP", "IPv6 HTTPS"] as const;
 

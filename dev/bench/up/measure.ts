@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StackFile } from "../../harness/stackFile.ts";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../harness/lab/paths.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../../test/support/folder.ts";
 import { type MinMedianMax, computeMinMedianMax } from "../report.ts";

@@ -6,11 +6,11 @@ import { runCommand } from "../../../commands/runCommand.ts";
 import { LabCluster, type IpFamily } from "../cluster.ts";
 import { requestFromClient } from "../http.ts";
 import { createPrivateFolder } from "../../../clients/privateFolder.ts";
-import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
-import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { buildLabClientCommand } from "../lab/lab.ts";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
-import { measureOutagesByUrl } from "../../../commands/drill/traffic/gap.ts";
+import { measureOutage } from "../../../commands/drill/traffic/gap.ts";
 import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
 import { StackFile } from "../stackFile.ts";
 import { WrongCloudError } from "../../../commands/recover/decide.ts";
@@ -179,9 +179,10 @@ async function demonstrateFailover(): Promise<string> {
   }
   const finalMaster = await cluster.waitForVrrpMaster(addresses);
   if (finalMaster !== newMaster) throw new Error(`the VIPs moved again, from ${newMaster} to ${finalMaster}`);
-  const gaps = [...measureOutagesByUrl(await traffic.stop())].map(
-    ([url, gap]) => `${url}: gap ${gap.longest} ms, ${gap.failed} of ${gap.sent} new connections failed`,
-  );
+  const gaps = [...Map.groupBy(await traffic.stop(), ({ url }) => url)].map(([url, attempts]) => {
+    const { longest, failed, sent } = measureOutage(attempts);
+    return `${url}: gap ${longest} ms, ${failed} of ${sent} new connections failed`;
+  });
   return [
     `the VIPs moved from ${oldMaster} to ${newMaster}, and stayed there when ${oldMaster} came back`,
     ...gaps,

@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { exec } from "../../../clients/exec.ts";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
 import { requestFromClient } from "../../../dev/harness/http.ts";

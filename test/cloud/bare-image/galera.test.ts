@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { until } from "../../../clients/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Lab } from "../../../clients/lab/lab.ts";
+import type { Lab } from "../../../dev/harness/lab/lab.ts";
 
 export const HOST = "www.example.com";
 

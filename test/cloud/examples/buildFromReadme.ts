@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { findImage } from "../../machines/harness/image.ts";
 import { buildCachedFolder, EXAMPLES_RELEASE, useAptOfImage } from "./downloads.ts";
 

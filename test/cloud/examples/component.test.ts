@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { LAB_PASSPHRASE } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE } from "../../../dev/harness/lab/paths.ts";
 import { exportStackState, parseStateResources } from "../../../clients/pulumi/deployed.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { execOrThrow } from "../../../clients/exec.ts";

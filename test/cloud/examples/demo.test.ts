@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { after, describe, test } from "node:test";
-import { Lab } from "../../../clients/lab/lab.ts";
-import { ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { Lab } from "../../../dev/harness/lab/lab.ts";
+import { ROOT, getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { findEnginePid } from "../harness/engine.ts";
 

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parse, type YAMLMap } from "yaml";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { LabCluster } from "../../../dev/harness/cluster.ts";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";

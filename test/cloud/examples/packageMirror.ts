@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
-import { LAB_VENDOR_DATA } from "../../../clients/lab/paths.ts";
+import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
+import { LAB_VENDOR_DATA } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { CLIENT, lab } from "../harness/support.ts";
 import type { Machine } from "../../machines/harness/machine.ts";

@@ -1,5 +1,5 @@
 import { existsSync, rmSync } from "node:fs";
-import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { routedProject } from "./memberProject.ts";
 import { lab, STACK_NAME } from "./support.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { LabCluster } from "../../../dev/harness/cluster.ts";
-import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { exec, type ExecResult } from "../../../clients/exec.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";

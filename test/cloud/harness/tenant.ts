@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";
-import { Lab } from "../../../clients/lab/lab.ts";
-import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { Lab } from "../../../dev/harness/lab/lab.ts";
+import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { lab, stackFile } from "./support.ts";
 

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { type MeasuredRollout, type RolloutTrafficOptions, runUnderTraffic } from "../../../dev/harness/rollout.ts";
-import { groupFailures, summarizeAttempts } from "../../../commands/drill/traffic/summary.ts";
+import { groupFailures, summarizeAttempts } from "../../../dev/harness/summarizeAttempts.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { CERTIFICATE } from "../../support/specs.ts";
 import type { LabCluster } from "../../../dev/harness/cluster.ts";

@@ -3,7 +3,7 @@ import { cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { execOrThrow } from "../../../clients/exec.ts";
-import { ROOT, getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { ROOT, getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { createOperator, deleteOperator, upWithOverwrite } from "../harness/operators.ts";

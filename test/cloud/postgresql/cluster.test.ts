@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { exec } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { startProcess } from "../../support/startProcess.ts";
 import { appShellIn } from "../harness/application.ts";
 import { Fleet } from "../../../clients/ssh/fleet.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
 import { exec, execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session.ts";
 import { lab } from "../harness/support.ts";
 import { temporaryFolder } from "../../support/folder.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import type { CloudSession } from "../../../clients/openstack/session.ts";
 import { until } from "../../../clients/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";

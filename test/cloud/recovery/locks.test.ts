@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import type { ExecResult } from "../../../clients/exec.ts";
 import { until } from "../../../clients/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";

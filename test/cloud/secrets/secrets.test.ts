@@ -4,7 +4,7 @@ import { after, before, describe, test } from "node:test";
 import type { ExecResult } from "../../../clients/exec.ts";
 import { until } from "../../../clients/poll.ts";
 import { Fleet, type ClusterOutputs } from "../../../clients/ssh/fleet.ts";
-import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import { temporaryFolder } from "../../support/folder.ts";

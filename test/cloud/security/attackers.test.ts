@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { getDeployedVrrpSettings } from "../../../core/tiers/balancer/diff/adverts.ts";
 import { exec, type ExecResult } from "../../../clients/exec.ts";
-import { Lab } from "../../../clients/lab/lab.ts";
+import { Lab } from "../../../dev/harness/lab/lab.ts";
 import { until } from "../../../clients/poll.ts";
 import { ProviderRouter, ROUTER_NAMESPACE, ROUTER_INTERFACE } from "../harness/providerRouter.ts";
 import { CLIENT, cluster, lab, stackFile, VIPS } from "../harness/support.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
-import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { recoverRun } from "../harness/interruptRun.ts";
 import { filterRunningPids, listChildPids, findEnginePid } from "../harness/engine.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";
-import { getLabStackStateFolder } from "../../../clients/lab/paths.ts";
+import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { Fleet } from "../../../clients/ssh/fleet.ts";
 import { until } from "../../../clients/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";

@@ -2,7 +2,7 @@ import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { execOrThrow } from "../../../clients/exec.ts";
-import { Lab, LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import { Lab, LAB_SCRIPT } from "../../../dev/harness/lab/lab.ts";
 import { until } from "../../../clients/poll.ts";
 import { type ConfigFile, file } from "../../../core/base/file.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { execOrThrow } from "../../../clients/exec.ts";
-import { LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import { LAB_SCRIPT } from "../../../dev/harness/lab/lab.ts";
 import { until } from "../../../clients/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 
 /** Adds hooks to the calling suite that check out and install a release. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { buildLabClientCommand } from "../../../clients/lab/lab.ts";
+import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { appShellIn } from "../harness/application.ts";
 import { snapshotServers } from "../harness/deployedResources.ts";
 import { CLIENT, openTestStack, relaxedTimers, stackFile } from "../harness/support.ts";

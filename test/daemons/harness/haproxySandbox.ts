@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { isDnsName } from "../../../core/config/addresses.ts";
 import type { Plan } from "../../../core/plan/plan.ts";

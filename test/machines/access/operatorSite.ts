@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
 import type { RecordedSshConnection } from "../../../core/state/inventory.ts";
 import { getUrnName } from "../../../core/state/resources.ts";

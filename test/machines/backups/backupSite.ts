@@ -1,5 +1,5 @@
 import { execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { type BackupSnapshot, listBackups } from "../../../commands/backup/list.ts";
 import {
   scopeNodesToDatabase,

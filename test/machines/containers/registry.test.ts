@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildImageArchive, type ExampleImage } from "../../support/container-images/buildImages.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { findImage } from "../harness/image.ts";

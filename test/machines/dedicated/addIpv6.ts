@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { until } from "../../../clients/poll.ts";
-import { groupFailures } from "../../../commands/drill/traffic/summary.ts";
+import { groupFailures } from "../../../dev/harness/summarizeAttempts.ts";
 import { type DedicatedSite, IPV6_SETTINGS } from "../harness/dedicatedSite.ts";
 
 /** Adds IPv6 to a running cluster, and asserts that no IPv4 request fails meanwhile. Returns the number of requests. */

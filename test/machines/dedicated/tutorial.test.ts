@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildAptArchive } from "../../cloud/examples/downloads.ts";
 import { installPackage, packTarball } from "../../daemons/pulumi/install.ts";
 import { DedicatedSite, GATEWAY } from "../harness/dedicatedSite.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { parse } from "yaml";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { findImage } from "../harness/image.ts";
 import { buildAptArchive, EXAMPLES_RELEASE } from "../../cloud/examples/downloads.ts";
 import { buildFromReadme } from "../../cloud/examples/buildFromReadme.ts";

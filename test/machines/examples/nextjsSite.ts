@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildAptArchive, EXAMPLES_RELEASE } from "../../cloud/examples/downloads.ts";
 import { buildNpmRegistry } from "../../cloud/examples/npmRegistry.ts";
 import { mountAptArchive } from "../../cloud/examples/packageMirror.ts";

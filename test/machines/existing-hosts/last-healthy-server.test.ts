@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
 import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
 import { exec, execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";
 import { until } from "../../../clients/poll.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";

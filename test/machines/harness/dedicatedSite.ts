@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { parseDocument } from "yaml";
 import "../../../dev/harness/isolateEnvironment.ts";
 import { exec } from "../../../clients/exec.ts";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
 import type { HostInstallation } from "../../../core/hosts/render/hostInstallation.ts";
 import { Traffic } from "../../../commands/drill/traffic/traffic.ts";

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { exec, type ExecOptions, type ExecResult } from "../../../clients/exec.ts";
 import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import type { ConfigFile } from "../../../core/base/file.ts";
 import { createPlan, type Plan } from "../../../core/plan/plan.ts";

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
 import { execOrThrow } from "../../../clients/exec.ts";
-import { LAB_SCRIPT } from "../../../clients/lab/lab.ts";
+import { LAB_SCRIPT } from "../../../dev/harness/lab/lab.ts";
 import { FOLDER_RUNTIMES } from "../../support/samples.ts";
 
 const CHOSEN_RELEASE = (["debian-12", "debian-13"] as const).find((each) => each === process.env["HA_CLUSTER_IMAGE"]);

@@ -11,7 +11,7 @@ import {
 } from "./cgroup.ts";
 import { findImage } from "./image.ts";
 import type { ExecOptions } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import type { Role } from "../../../core/plan/servers.ts";
 import { type ShellResult, runIgnoringFailure, runSyncOrThrow, run } from "./shell.ts";

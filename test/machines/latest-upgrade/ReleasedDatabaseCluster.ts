@@ -1,5 +1,5 @@
 import { execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { computeScriptsVersion, renderScriptInstaller, type Scripts } from "../../../core/push/render/scripts.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { readScripts } from "../harness/bundles.ts";

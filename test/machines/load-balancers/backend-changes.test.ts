@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
 import { until } from "../../../clients/poll.ts";
-import { groupFailures, summarizeAttempts } from "../../../commands/drill/traffic/summary.ts";
+import { groupFailures, summarizeAttempts } from "../../../dev/harness/summarizeAttempts.ts";
 import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
 import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle.ts";
 import { ACCESS_LOG_FOLDER } from "../../../core/tiers/balancer/plan/accessLog.ts";

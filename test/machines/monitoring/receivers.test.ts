@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { quoteForShell } from "../../../core/base/shell.ts";
 import { validateAndPlan } from "../../../core/plan/load.ts";

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { stringify } from "yaml";
-import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/poll.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { type ExecResult, execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { assertDone } from "../harness/databases.ts";

@@ -6,7 +6,7 @@ import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
 import { until } from "../../../clients/poll.ts";
 import { readReleases } from "../../../clients/readReleases.ts";
 import type { RequestAttempt } from "../../../commands/drill/traffic/gap.ts";
-import { groupFailures, summarizeAttempts } from "../../../commands/drill/traffic/summary.ts";
+import { groupFailures, summarizeAttempts } from "../../../dev/harness/summarizeAttempts.ts";
 import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { HAPROXY_TIMERS } from "../../../core/tiers/balancer/plan/timers.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildCachedFolder, installOnHostUnless } from "../../cloud/examples/downloads.ts";
 
 /** Shell code after which `buildah` keeps its images in the working directory, until the script ends. */

@@ -2,7 +2,7 @@ import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import type { LabCluster } from "../../../dev/harness/cluster.ts";
 import { execOrThrow } from "../../../clients/exec.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../folder.ts";
 
 /** The name of the test release that serves the connection monitors' endpoints; see release/wsgi.py. */

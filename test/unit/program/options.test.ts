@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { RUN_ENV_VARIABLES } from "../../../core/base/switches.ts";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { readRunOptions } from "../../../program/options.ts";
 
 test("a boolean switch is off when it is unset, empty, 0 or false", () => {

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../../clients/lab/paths.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
 
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const sectionsOf = (page: string): string[] => read(page).match(/(?<=^#+ ).+/gm) ?? [];

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { StackFile } from "../../../../dev/harness/stackFile.ts";
 import { exec, type ExecResult } from "../../../../clients/exec.ts";
 import { Stack } from "../../../../clients/pulumi/stack.ts";

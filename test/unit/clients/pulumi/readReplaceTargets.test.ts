@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 
 test("the targets come from the Pulumi process above the language host", () => {
   const program = `console.log(JSON.stringify(require("./clients/pulumi/readReplaceTargets.ts").readReplaceTargets()))`;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exec } from "../../../../clients/exec.ts";
-import { ROOT } from "../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { formatAuthor } from "../../../../core/diff/author.ts";
 
 const TEXT = "\x1b[31mAnn\x1b[0m\x1b]0;title\x07\x9b2J\r\b Müller";

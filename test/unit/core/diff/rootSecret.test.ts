@@ -7,7 +7,7 @@ import { NO_OPERATOR_OVERRIDES, computeClusterChange } from "../../../../core/di
 import { checkDiff } from "../../../../core/diff/checkDiff.ts";
 import { withSecretVersions, checkRootSecret } from "../../../../core/diff/rootSecret.ts";
 import { DerivedSecrets } from "../../../../core/secrets/derive.ts";
-import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths.ts";
+import { LAB_PASSPHRASE, ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { scaledRunCount, fc } from "../../../support/randomCases.ts";
 import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs.ts";

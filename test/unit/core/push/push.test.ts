@@ -4,7 +4,7 @@ import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { ROOT } from "../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 
 const { scripts } = readNodeFiles();
 

@@ -6,7 +6,7 @@ import { applyConfigVariant, applyVariantToBundle } from "../../../../dev/bench/
 import { formatMedianAndRange, computeMinMedianMax, formatMarkdownTable } from "../../../../dev/bench/report.ts";
 import { splitIntoServerGroups, scaleStackFile, MIN_CLUSTER_SIZE } from "../../../../dev/bench/stack.ts";
 import { readStackFile } from "../../../../core/config/readStackFile.ts";
-import { ROOT } from "../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { StackFile } from "../../../../dev/harness/stackFile.ts";
 import { validateAndPlan } from "../../../../core/plan/load.ts";
 import type { Plan } from "../../../../core/plan/plan.ts";

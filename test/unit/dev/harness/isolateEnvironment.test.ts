@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exec, execOrThrow } from "../../../../clients/exec.ts";
-import { ROOT } from "../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
 test("a unit test sends no request to the cloud that the shell's OS_CLOUD names", async (t) => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test, type TestContext } from "node:test";
-import { ROOT } from "../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { longSuite, selectableSuite } from "../../../suites.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 import type { SuitePart } from "../../../support/runner/parts.ts";

@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../../../../clients/poll.ts";
-import { type RequestAttempt, measureOutage, measureOutagesByUrl } from "../../../../../commands/drill/traffic/gap.ts";
+import { type RequestAttempt, measureOutage } from "../../../../../commands/drill/traffic/gap.ts";
 import { Traffic } from "../../../../../commands/drill/traffic/traffic.ts";
 
 function attempt(at: number, ok = true): RequestAttempt {
@@ -21,17 +21,6 @@ describe("a gap", () => {
   test("lasts until the last request if the address never recovers", () => {
     assert.equal(measureOutage([attempt(0), attempt(9000, false), attempt(100), attempt(200, false)]).longest, 8900);
     assert.equal(measureOutage([attempt(100, false), attempt(9000, false)]).longest, 8900);
-  });
-
-  test("is measured separately for each URL", () => {
-    const other = { ...attempt(50), url: "http://192.0.2.2/" };
-    assert.deepEqual(
-      [...measureOutagesByUrl([attempt(0), other, attempt(100)])].map(([url, { longest }]) => [url, longest]),
-      [
-        ["http://192.0.2.1/", 100],
-        ["http://192.0.2.2/", 0],
-      ],
-    );
   });
 });
 
@@ -67,7 +56,6 @@ describe("traffic", () => {
     assert.equal(measureOutage(attempts).failed, 0);
     const seconds = (attempts.at(-1)!.at - attempts[0]!.at) / 1000;
     assert.ok(Math.abs((attempts.length - 1) / seconds - 100) < 1, `${attempts.length} in ${seconds} s`);
-    assert.ok(traffic.cpuSeconds > 0);
   });
 
   test("records why a request failed", async () => {

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { join } from "node:path";
 import { after, afterEach, describe, test } from "node:test";
 import { exec } from "../../../../../clients/exec.ts";
-import { ROOT } from "../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../../support/folder.ts";
 
 const runSocketClient = async (...args: (string | number)[]): Promise<[code: number, said: string]> => {

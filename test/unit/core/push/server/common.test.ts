@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../../support/folder.ts";
 
 test("searching a long list of listening sockets prints no broken pipe error", () => {

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ROOT } from "../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../../support/folder.ts";
 
 const folder = temporaryFolder();

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ROOT } from "../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../dev/harness/lab/paths.ts";
 import { renderAutoUpgradeExclusions } from "../../../../../core/push/render/updates.ts";
 import { temporaryFolder } from "../../../../support/folder.ts";
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { execOrThrow } from "../../../../../../clients/exec.ts";
-import { ROOT } from "../../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../../dev/harness/lab/paths.ts";
 
 const CASES: Record<string, [location: string, result: string]> = {
   "/absolute": ["https://SHOP.example.com:443/login?a=1#top", "500"],

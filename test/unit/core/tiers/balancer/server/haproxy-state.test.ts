@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, test } from "node:test";
-import { ROOT } from "../../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../../../support/folder.ts";
 import { prepareRoleScripts } from "../../../../../support/role.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../../dev/harness/lab/paths.ts";
 
 function parseLongestTimeouts(...lines: string[]): string {
   const script = `. ${join(ROOT, "core/tiers/balancer/server/timeouts.sh")}; longest_timeouts`;

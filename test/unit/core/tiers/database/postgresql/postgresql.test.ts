@@ -4,7 +4,7 @@ import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../../../core/diff/change.ts";
 import { renderConfigTextByServer } from "../../../../../../core/diff/files.ts";
 import { summarizeDiff } from "../../../../../../core/diff/summarizeDiff.ts";
-import { ROOT } from "../../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../../dev/harness/lab/paths.ts";
 import { validateAndPlan } from "../../../../../../core/plan/load.ts";
 import { createPlan } from "../../../../../../core/plan/plan.ts";
 import { renderRoleSecretFiles } from "../../../../../../core/push/render/serverFiles.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, beforeEach, test } from "node:test";
-import { ROOT } from "../../../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../../../dev/harness/lab/paths.ts";
 import { until } from "../../../../../../../clients/poll.ts";
 import { temporaryFolder } from "../../../../../../support/folder.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../../../../../../clients/lab/paths.ts";
+import { ROOT } from "../../../../../../../dev/harness/lab/paths.ts";
 
 test("the checksum of a MariaDB dump covers every value except those of virtual columns", () => {
   const dump = (virtualValue: string): string =>

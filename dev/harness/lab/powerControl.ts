@@ -1,7 +1,7 @@
 import { execOrThrow } from "../../../clients/exec.ts";
-import { type PowerControl, createOpenStackPowerControl } from "./cloud.ts";
+import { type PowerControl, createOpenStackPowerControl } from "../../../commands/drill/faults/cloud.ts";
 import { resolveCloudAccess } from "../../../clients/openstack/session.ts";
-import type { Lab } from "../../../clients/lab/lab.ts";
+import type { Lab } from "./lab.ts";
 
 /** The network namespace that holds the tap devices of the lab's servers (see dev/lab/README.md). */
 const HYPERVISOR_NAMESPACE = "ha-lab-hv";

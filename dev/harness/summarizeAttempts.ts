@@ -1,4 +1,10 @@
-import { type RequestAttempt, type OutageStatistics, measureOutage, RETRANSMISSION_THRESHOLD_MS } from "./gap.ts";
+import { type RequestAttempt, type OutageStatistics, measureOutage } from "../../commands/drill/traffic/gap.ts";
+
+/**
+ * A request slower than this many milliseconds hit an outage, even if it succeeded: TCP retransmits a lost SYN after 1
+ * s (RFC 6298).
+ */
+const RETRANSMISSION_THRESHOLD_MS = 900;
 
 /** Request statistics for one or more targets. Times are in milliseconds. */
 export interface TrafficSummary extends OutageStatistics {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RequestAttempt } from "../../../../../commands/drill/traffic/gap.ts";
-import { groupFailures, summarizeAttempts } from "../../../../../commands/drill/traffic/summary.ts";
+import type { RequestAttempt } from "../../../../commands/drill/traffic/gap.ts";
+import { groupFailures, summarizeAttempts } from "../../../../dev/harness/summarizeAttempts.ts";
 
 function attempt(at: number, milliseconds: number, error?: string): RequestAttempt {
   return {

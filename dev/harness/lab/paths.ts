@@ -1,6 +1,6 @@
 import { join } from "node:path";
 
-export const ROOT = join(import.meta.dirname, "..", "..");
+export const ROOT = join(import.meta.dirname, "../../..");
 
 /** `lab.sh down --wipe` deletes this folder. */
 export const LAB_STATE_FOLDER = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
