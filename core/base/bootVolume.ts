@@ -1,6 +1,8 @@
 import { z } from "zod";
-import { defineStackKeyEffect, type StackKeyEffect } from "./effect.ts";
 import { booleanSchema, docs, fieldDescriptions, text, wholeNumber } from "./fields.ts";
+
+const NEW_DISK_EFFECT =
+  "replace: The servers listed in `mayReplace` are recreated with a new root disk, one at a time. Other deployed servers keep their root disk and its settings";
 
 /** A Cinder volume that Nova creates from the image, and uses as a server's root disk. */
 export interface BootVolume {
@@ -17,32 +19,25 @@ export const bootVolumeSchema = () =>
       size: wholeNumber("a size in GiB", 5, 16384, 20).register(docs, {
         description: "The size of each server's [boot volume](boot-volumes.md), in GiB",
         default: "**required** with `bootVolume`",
+        effect:
+          "reload: A larger size [extends each volume and its file system](boot-volumes.md#grow-a-volume), one server at a time. A smaller size applies only to new servers, and to those listed in `mayReplace`",
       }),
       type: text("the name of a volume type", "ssd")
         .optional()
-        .register(docs, { description: "The boot volume's Cinder type", default: "the cloud's default type" }),
+        .register(docs, {
+          description: "The boot volume's Cinder type",
+          default: "the cloud's default type",
+          effect: NEW_DISK_EFFECT,
+        }),
       keep: booleanSchema()
         .default(false)
-        .register(docs, { description: "Whether the boot volume remains when its server is deleted" }),
+        .register(docs, {
+          description: "Whether the boot volume remains when its server is deleted",
+          effect: NEW_DISK_EFFECT,
+        }),
     })
     .register(fieldDescriptions, { what: "a map that describes the boot volume", example: "{ size: 20 }" })
     .optional();
-
-/** What changing each key under `ROLE_KEY.bootVolume` does to a running cluster. */
-export function bootVolumeChangeEffects(roleKey: string): Record<string, StackKeyEffect> {
-  const effect = defineStackKeyEffect(
-    "replace",
-    "The servers listed in `mayReplace` are recreated with a new root disk, one at a time. Other deployed servers keep their root disk and its settings",
-  );
-  return {
-    [`${roleKey}.bootVolume.size`]: defineStackKeyEffect(
-      "reload",
-      "A larger size [extends each volume and its file system](boot-volumes.md#grow-a-volume), one server at a time. A smaller size applies only to new servers, and to those listed in `mayReplace`",
-    ),
-    [`${roleKey}.bootVolume.type`]: effect,
-    [`${roleKey}.bootVolume.keep`]: effect,
-  };
-}
 
 /** Returns the deployed boot volume as it will be after growing to the planned size. A volume never shrinks. */
 export function withPlannedGrowth(current?: BootVolume, planned?: BootVolume): BootVolume | undefined {

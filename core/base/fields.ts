@@ -17,9 +17,12 @@ export interface FieldDescription {
 
 export const fieldDescriptions = z.registry<FieldDescription>();
 
+/** What changing a key does to a running cluster. docs/effects.md defines each value. */
+type Effect = "nothing" | "reload" | "handover" | "restart" | "stop" | "replace" | "come and go" | "refused";
+
 /**
- * The documentation of a stack file key, for the configuration reference and the JSON Schema. The text is Markdown,
- * with links relative to docs/.
+ * The documentation of a stack file key, for the configuration reference, the JSON Schema and docs/effects.md. The text
+ * is Markdown, with links relative to docs/.
  */
 export interface StackKeyDocs {
   description: string;
@@ -30,6 +33,8 @@ export interface StackKeyDocs {
   default?: string;
   /** The documented restrictions on the value, other than its numeric range. */
   limits?: string;
+  /** What changing the key does, optionally with a note. For a refused change, the note gives an alternative. */
+  effect: Effect | `${Effect}: ${string}`;
 }
 
 /**
@@ -141,3 +146,6 @@ export function perDatacenterSchema<T extends z.ZodType>(value: T, what: string,
 export const flavorSchema = () =>
   perDatacenterSchema(text("a flavor's name", "m1.small"), "a flavor's name", "m1.small");
 export const imageSchema = () => text("the name of an image", "debian-12");
+
+export const IMAGE_EFFECT =
+  "replace: The servers listed in `mayReplace` are recreated from the new image, one at a time. Other deployed servers keep their image, and new servers use the new image";

@@ -107,7 +107,7 @@ export function getStackKeyDocs(schema: z.ZodType): Required<StackKeyDocs> | und
     limit < 100_000 ? limit : limit.toLocaleString("en-US"),
   );
   return {
-    description: found.description,
+    ...found,
     default: found.default ?? describeDefault(getZodDefinition(schema)),
     limits: [range?.join(" to "), found.limits].filter(Boolean).join("; "),
   };

@@ -7,35 +7,43 @@ const existingLoadBalancerSchema = z
     hostname: text("the host's name", "lb1").register(docs, {
       description: "The host name of the load balancer in datacenter `<name>`",
       limits: "letters, digits, dots and hyphens",
+      effect: "handover: The load balancer's host name is updated in keepalived.conf",
     }),
     external: z
       .strictObject({
         ipv4: text("the host's own IPv4 address", "203.0.113.11").register(docs, {
           description: "The host's IPv4 address on the external network",
           limits: "inside `external.ipv4.cidr`",
+          effect:
+            "handover: The stack file must match the host's external IPv4 address. Stop keepalived and change the address on the host first",
         }),
         ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional().register(docs, {
           description: "The host's IPv6 address, in a /64 that no other host uses",
           default: "**required** with `external.ipv6`",
           limits: "inside `external.ipv6.prefix`",
+          effect: "handover: Set the load balancer's own IPv6 address when you enable IPv6 for the cluster",
         }),
       })
       .register(fieldDescriptions, {
         what: "a map with the host's own external addresses",
         example: "{ ipv4: 203.0.113.11 }",
       }),
-    ...buildExistingHostSchemaFields({
+    ...buildExistingHostSchemaFields("handover", {
       release: {
         description:
           "The host's operating system, as `ID` and `VERSION_ID` from `/etc/os-release`. It determines which keepalived and HAProxy features are used",
         limits:
           "`ubuntu-16.04`, `-18.04`, `-20.04`, `-22.04`, `-24.04`, `debian-11`, `-12`, `-13`; must match the host",
+        effect:
+          "handover: The load balancer's configuration files are regenerated for the new operating system release",
       },
-      internal: { description: "The host's address on the internal network", limits: "inside `internal.cidr`" },
-      address: {
-        description: "The address that SSH connects to, from your machine or from the jump host",
-        default: "the host's `external.ipv4`",
+      internal: {
+        description: "The host's address on the internal network",
+        limits: "inside `internal.cidr`",
+        effect:
+          "handover: The stack file must match the host's internal address. Stop keepalived and change the address on the host first",
       },
+      defaultAddress: "external.ipv4",
     }),
   })
   .register(fieldDescriptions, {
@@ -55,6 +63,7 @@ export const machinesSchema = z
         description:
           "Whether servers are created in OpenStack, are empty [hosts of your own](dedicated-hosts.md), or already serve",
         limits: "`openstack`, `dedicated` or `existing`",
+        effect: "refused: Another source of servers requires a new stack",
       }),
     hostKeys: z
       .record(
@@ -68,16 +77,20 @@ export const machinesSchema = z
           "The fingerprint of the ED25519 or ECDSA host key with which the host of server `<name>`, such as `db-dc1`, was installed. `ha-cluster hosts trust` records it",
         default: "**required** for each server with `dedicated`",
         limits: "different for each host",
+        effect:
+          "replace: A new fingerprint means that the host was reinstalled. Only `ha-cluster replace` configures it again, after checking the other servers",
       }),
     privateKey: secret("the private SSH key (a secret)", "{ secure: … }").optional().register(docs, {
       description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
       default: "**required** with `existing`",
       limits: "no passphrase",
+      effect: "nothing: ha-cluster logs in with the new SSH key, so authorize that key on the hosts first",
     }),
     configureIpv6: booleanSchema().default(true).register(docs, {
       description:
         "Whether ha-cluster configures the hosts' own IPv6 addresses, with a file in `/etc/network/interfaces.d`. Set `false` if the hosts already have them",
       limits: "`true` needs ifupdown, and `/etc/network/interfaces` must include that folder",
+      effect: "handover: ha-cluster starts or stops managing the hosts' own IPv6 addresses",
     }),
     acceptLostRules: z
       .array(
@@ -92,6 +105,8 @@ export const machinesSchema = z
         description:
           "Confirms that ha-cluster may [drop the listed HAProxy and keepalived rules](roll-out-ipv6.md#rules-that-a-takeover-drops) when it first replaces a host's configuration. `ha-cluster preflight` and the first `pulumi up` print the value",
         limits: "a list of digests, one for each distinct list of rules",
+        effect:
+          "nothing: The list of accepted rule losses is read only before ha-cluster first replaces a host's HAProxy and keepalived configuration",
       }),
     loadBalancers: z
       .record(z.string(), existingLoadBalancerSchema)

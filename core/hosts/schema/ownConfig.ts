@@ -8,6 +8,8 @@ export const ownConfigSchema = z
         "The folder with [your own haproxy.cfg and keepalived.conf](own-config.md), relative to the stack file",
       default: "none: ha-cluster generates both files",
       limits: "only with existing hosts",
+      effect:
+        "reload: Changed files are applied to one host at a time, without moving the VIPs. Adding or removing `ownConfig` is refused",
     }),
     secrets: z
       .record(z.string(), secret("a password or key (a secret)", "{ secure: … }"))
@@ -20,6 +22,7 @@ export const ownConfigSchema = z
       .register(docs, {
         description: "The text that replaces `<secret:NAME>` in your files, without quoting or escaping; **secret**",
         limits: "names have letters, digits, hyphens and underscores",
+        effect: "reload: While the hosts have different VRRP passwords, each of them holds the VIPs",
       }),
     ipv6Ports: z
       .array(portSchema(443))
@@ -28,6 +31,7 @@ export const ownConfigSchema = z
       .register(docs, {
         description: "A list of the ports that HAProxy opens on the IPv6 VIPs. Give the first port of a port range",
         default: "every port that is open on the IPv4 VIP",
+        effect: "reload",
       }),
   })
   .register(fieldDescriptions, {

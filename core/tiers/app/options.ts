@@ -9,6 +9,14 @@ import {
   text,
 } from "../../base/fields.ts";
 
+export const STARTUP_EFFECT = "restart: Applications drain and restart one at a time";
+const BUILD_EFFECT =
+  "restart: The release gets a new name, and is built, migrated and rolled out like a new release. With `deployKeys`, that happens at the next `ha-cluster deploy`";
+const JOB_EFFECT =
+  "reload: The change applies from the job's next run. Removing a job stops a run in progress. The application does not restart";
+const REGISTRY_EFFECT = "reload: Nothing restarts, and the next pull uses the new login";
+const SMTP_EFFECT = "reload: Nothing restarts, and the next mail uses the new value";
+
 const pythonCallableSchema = (example: string) =>
   patternStringSchema(
     /^(?!.*\.py(:|$))[A-Za-z_]\w*(\.\w+)*(:[A-Za-z_]\w*(\(\))?)?$/,
@@ -26,6 +34,8 @@ export const appOptionsSchema = z.object({
       description:
         "A public SSH key that may [deploy to this group without Pulumi](deploy-keys.md). It exposes the group's secrets and database. Every setting that needs `release` also works with deploy keys",
       limits: "one line, as in `id_ed25519.pub`; not with `release` or `hosts`",
+      effect:
+        "reload: Servers keep their running release; only the sample application is replaced, by a placeholder. Removing a key closes the open connections of all deploy keys",
     }),
   exclude: z
     .array(text("a pattern in the syntax of .gitignore", ".env"))
@@ -35,6 +45,7 @@ export const appOptionsSchema = z.object({
       description:
         "A list of files to [leave out of the release](deploy.md#leave-files-out), in the syntax of `.gitignore`",
       limits: "the release must be a folder",
+      effect: "restart: If the list of files changes, they are rolled out as a new release",
     }),
   include: z
     .array(text("a pattern in the syntax of .gitignore", "/dist"))
@@ -44,19 +55,25 @@ export const appOptionsSchema = z.object({
       description:
         "A list of files to [deploy although git ignores them](deploy.md#leave-files-out), in the syntax of `.gitignore`",
       limits: "the release must be a folder; `exclude` takes precedence",
+      effect: "nothing: The change applies to the next release",
     }),
   packages: z
     // apt-get would read a trailing hyphen as a request to remove the package.
     .array(patternStringSchema(/^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/, "the name of a Debian package", "php-gd"))
     .register(fieldDescriptions, { what: "a list of Debian packages", example: "[php-gd, php-intl]" })
     .optional()
-    .register(docs, { description: "A list of additional Debian packages to install, such as PHP extensions" }),
+    .register(docs, {
+      description: "A list of additional Debian packages to install, such as PHP extensions",
+      effect:
+        "restart: One server at a time installs the new packages, then drains and restarts the application. A package that is removed from the list stays installed",
+    }),
   dependencies: text("the path of a dependency file", "requirements.txt").optional().register(docs, {
     description:
       "The file in the release from which the build [installs dependencies](runtimes.md#dependencies-and-builds)",
     default: "none: nothing is installed",
     limits:
       "a pip requirements file (`*.txt`), `pyproject.toml`, `Gemfile` or `composer.json`, matching `runtime`, or `package.json`; not for Java; needs `release`",
+    effect: BUILD_EFFECT,
   }),
   packageIndex: patternStringSchema(
     /^https?:\/\/[\w.:[\]-]+(\/[\w./%~+@-]*)?$/,
@@ -68,35 +85,42 @@ export const appOptionsSchema = z.object({
       description: "The URL of the package index for `dependencies`",
       default: "PyPI, RubyGems.org, Packagist or npm",
       limits: "no credentials; needs `dependencies`",
+      effect: "nothing: The next build uses the new index",
     }),
   build: text("a command", "python manage.py collectstatic --noinput").optional().register(docs, {
     description:
       "A [build command](runtimes.md#dependencies-and-builds) that one server runs in a new release, after `dependencies` and before `migrate`",
     limits: "one line; needs `release`",
+    effect: BUILD_EFFECT,
   }),
   buildOnEachServer: booleanSchema().optional().register(docs, {
     description: "Set `true` if each server must build a release for itself, instead of copying the group's build",
     default: "`false`",
     limits: "needs `dependencies` or `build`",
+    effect: "nothing: The change applies from the next build",
   }),
   wsgi: pythonCallableSchema("mysite.wsgi").optional().register(docs, {
     description:
       "The WSGI application, as `MODULE`, `MODULE:NAME` or `MODULE:FACTORY()`. `NAME` defaults to `application`",
     default: "`wsgi:application`",
     limits: "Python only; needs `release`",
+    effect: STARTUP_EFFECT,
   }),
   asgi: pythonCallableSchema("main:app").optional().register(docs, {
     description: "An ASGI application to run under Uvicorn, written like `wsgi`",
     limits: "Python only; needs `release`",
+    effect: STARTUP_EFFECT,
   }),
   jar: text("the path of a jar file in the release", "shop.jar").optional().register(docs, {
     description: "An executable jar in the release, to run instead of Tomcat",
     default: "the release itself, if it is a `.jar` file",
     limits: "Java only; needs `release`",
+    effect: STARTUP_EFFECT,
   }),
   command: text("a command", "node server.js").optional().register(docs, {
     description: "A shell command that starts a server on `0.0.0.0:$PORT`, to run instead of the runtime's server",
     limits: "one line; not for PHP; needs `release`",
+    effect: STARTUP_EFFECT,
   }),
   writable: z
     .array(text("the path of a folder in the release", "tmp"))
@@ -106,6 +130,8 @@ export const appOptionsSchema = z.object({
       description:
         "A list of folders in the release that the application [may write to](runtimes.md#writable-folders). Each server has its own copy, which survives a release, except for caches",
       limits: "not inside a `shared` folder",
+      effect:
+        "reload: Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release. Only an image or a PHP application restarts, one server at a time",
     }),
   disposable: z
     .array(text("the path of a folder in the release", "storage/app"))
@@ -115,10 +141,13 @@ export const appOptionsSchema = z.object({
       description:
         "A list of folders [whose files may be lost](runtimes.md#uploads). They need not be shared, start afresh in each release, and are deleted without asking",
       limits: "not inside a `shared` folder",
+      effect:
+        "reload: Nothing restarts. The next release starts without the files in an added folder, and pruning deletes them",
     }),
   rotateLogs: booleanSchema().optional().register(docs, {
     description: "Set `false` to stop [rotating the logs](runtimes.md#writable-folders) in `writable` folders",
     default: "`true`",
+    effect: "reload: Nothing restarts",
   }),
   static: z
     .record(z.string(), text("the path of a folder in the release", "static"))
@@ -128,6 +157,7 @@ export const appOptionsSchema = z.object({
       description:
         "A folder in the release whose [files nginx serves](runtimes.md#static-files). The last `<name>` is the URL path",
       limits: "not for PHP, where Apache serves static files",
+      effect: STARTUP_EFFECT,
     }),
   assets: z
     .array(text("the path of a folder in the release", "public/build"))
@@ -137,11 +167,14 @@ export const appOptionsSchema = z.object({
       description: "A list of folders whose files [stay available across releases](deploy.md#assets-during-a-rollout)",
       default: "the folders in `static`",
       limits: "not inside a `shared` or `writable` folder",
+      effect:
+        "reload: Nothing restarts. The change applies fully from the next release. Only an image restarts, one server at a time",
     }),
   documentRoot: text("the path of a folder in the release", "public_html").optional().register(docs, {
     description: "The folder that the web server serves, or `.` for the whole release",
     default: "[detected](php.md#document-root) for PHP; `.` for a static site",
     limits: "PHP and static sites only",
+    effect: STARTUP_EFFECT,
   }),
   smtp: z
     .strictObject({
@@ -152,22 +185,27 @@ export const appOptionsSchema = z.object({
       ).register(docs, {
         description: "The SMTP relay for [PHP's `mail()`](php.md#send-mail)",
         limits: "PHP only",
+        effect:
+          "restart: Adding or removing `smtp` drains and restarts the applications one at a time. Changing the host restarts nothing",
       }),
       port: portSchema(587).optional().register(docs, {
         description: "The relay's port. Port 465 uses TLS from the start, and the others use STARTTLS",
         default: "`587`",
+        effect: SMTP_EFFECT,
       }),
       from: patternStringSchema(/^[\w.+=-]+@[\w.-]+$/, "a mail address", "shop@example.com").register(docs, {
         description: "The sender's address, unless the application sets one",
+        effect: SMTP_EFFECT,
       }),
       user: text("a user name", "shop").optional().register(docs, {
         description: "The login at the relay",
         default: "none: no authentication",
         limits: "needs TLS, and `SMTP_PASSWORD` in the group's `secrets`",
+        effect: SMTP_EFFECT,
       }),
       tls: booleanSchema()
         .optional()
-        .register(docs, { description: "Set `false` for a relay without TLS", default: "`true`" }),
+        .register(docs, { description: "Set `false` for a relay without TLS", default: "`true`", effect: SMTP_EFFECT }),
     })
     .register(fieldDescriptions, {
       what: "a map that describes the relay",
@@ -181,11 +219,13 @@ export const appOptionsSchema = z.object({
         {
           description: "The [registry](containers.md#log-in-to-a-registry) that the login is for",
           limits: "containers only",
+          effect: REGISTRY_EFFECT,
         },
       ),
       user: patternStringSchema(/^[\w.@$+|=-]+$/, "a user name", "acme").register(docs, {
         description: "The login at the registry",
         limits: "needs `REGISTRY_PASSWORD` in the group's `secrets`",
+        effect: REGISTRY_EFFECT,
       }),
     })
     .register(fieldDescriptions, { what: "a map that describes the login", example: "{ host: ghcr.io, user: acme }" })
@@ -195,11 +235,14 @@ export const appOptionsSchema = z.object({
       "The group's [own database](databases-and-users.md#give-a-group-its-own-database), which is created with an account that can use no other. `none` gives the group no account",
     default: "`app`; `none` for a static site",
     limits: "at most 32 lowercase letters, digits and underscores; not with `hosts`",
+    effect:
+      "restart: The database and its account are created, and then applications restart one at a time. A `release` is built and migrated again. No data is copied or deleted. An account that no group uses is locked at the end. To return to the built-in database, set `app` instead of removing the key. Refused while the servers use `readsPasswordFile`",
   }),
   connectionUrls: booleanSchema().optional().register(docs, {
     description: "Set `true` to give the application `DATABASE_URL`, and `REDIS_URL` if it `uses` Redis",
     default: "`true` if the group names its `database`, otherwise `false`",
     limits: "not with `hosts` or `readsPasswordFile`",
+    effect: STARTUP_EFFECT,
   }),
   phpSettings: z
     .record(
@@ -210,7 +253,7 @@ export const appOptionsSchema = z.object({
     )
     .register(fieldDescriptions, { what: "a map of php.ini directives", example: "{ memory_limit: 256M }" })
     .optional()
-    .register(docs, { description: "A [php.ini directive](php.md)", limits: "PHP only" }),
+    .register(docs, { description: "A [php.ini directive](php.md)", limits: "PHP only", effect: STARTUP_EFFECT }),
   jobs: z
     .record(
       z.string(),
@@ -218,10 +261,12 @@ export const appOptionsSchema = z.object({
         .strictObject({
           schedule: text("a cron schedule", '"*/5 * * * *"').register(docs, {
             description: "When the [scheduled job](jobs.md) runs, in cron syntax and UTC",
+            effect: JOB_EFFECT,
           }),
           command: text("a command", "php artisan schedule:run").register(docs, {
             description: "The job's shell command, which runs on one server of the group",
             limits: "one line; needs `release`",
+            effect: JOB_EFFECT,
           }),
         })
         .register(fieldDescriptions, { what: "a job", example: '{ schedule: "@daily", command: bin/cleanup }' }),

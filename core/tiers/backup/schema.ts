@@ -1,5 +1,4 @@
 import { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect.ts";
 import {
   docs,
   fieldDescriptions,
@@ -12,6 +11,10 @@ import {
   booleanSchema,
 } from "../../base/fields.ts";
 
+const DESTINATION_EFFECT =
+  "reload: The first database server tests the new backup destination settings, and `pulumi up` fails if that server cannot back up";
+const LOCATION_EFFECT = `${DESTINATION_EFFECT}. Existing backups are not moved`;
+
 export const DEFAULT_KEEP_DAYS = 30;
 
 const s3Schema = z
@@ -23,6 +26,7 @@ const s3Schema = z
     ).register(docs, {
       description: "The URL of the [S3-compatible service](backups.md#back-up-to-s3)",
       limits: "not with `host` or `appendOnly`",
+      effect: LOCATION_EFFECT,
     }),
     bucket: patternStringSchema(
       /^[a-z\d][a-z\d.-]{1,61}[a-z\d]$/,
@@ -30,21 +34,29 @@ const s3Schema = z
       "acme-backups",
     ).register(docs, {
       description: "The bucket that contains `path`. It is created if it does not exist",
+      effect: LOCATION_EFFECT,
     }),
     region: patternStringSchema(/^[\w-]+$/, "the name of a region", "eu-central-1")
       .optional()
-      .register(docs, { description: "The region of the bucket", default: "queried from the service" }),
+      .register(docs, {
+        description: "The region of the bucket",
+        default: "queried from the service",
+        effect: DESTINATION_EFFECT,
+      }),
     accessKeyId: patternStringSchema(/^[\w+/=.:@$-]+$/, "an access key ID", "AKIA…").register(docs, {
       description: "The ID of the access key",
+      effect: DESTINATION_EFFECT,
     }),
     secretAccessKey: secret("the secret access key, as a secret,", "{ secure: … }").register(docs, {
       description: "The secret access key; **secret**",
+      effect: DESTINATION_EFFECT,
     }),
     caCertificate: multilineStringSchema("a CA certificate", "the certificate in PEM format")
       .optional()
       .register(docs, {
         description: "The certificate of the private CA that signed the endpoint's certificate, in PEM format",
         default: "Debian's public CAs",
+        effect: DESTINATION_EFFECT,
       }),
   })
   .register(fieldDescriptions, {
@@ -59,49 +71,65 @@ export const backupSchema = z
       description: "The backup host, which the servers reach over SSH",
       default: "none: `path` is in the bucket `s3`, or is a [mounted folder](backups.md#back-up-to-a-mounted-folder)",
       limits: "a host name or an IPv4 address",
+      effect: LOCATION_EFFECT,
     }),
-    port: portSchema(22).default(22).register(docs, { description: "The SSH port of the backup host" }),
+    port: portSchema(22)
+      .default(22)
+      .register(docs, { description: "The SSH port of the backup host", effect: DESTINATION_EFFECT }),
     user: text("the name of a user on the backup host", "acme")
       .optional()
-      .register(docs, { description: "The SSH user on the backup host", default: "**required** with `host`" }),
+      .register(docs, {
+        description: "The SSH user on the backup host",
+        default: "**required** with `host`",
+        effect: DESTINATION_EFFECT,
+      }),
     hostKey: text("the backup host's public key", "ssh-ed25519 AAAA…").optional().register(docs, {
       description: "The public key of the backup host",
       default: "**required** with `host`",
       limits: "one line, as in `ssh_host_ed25519_key.pub`",
+      effect: DESTINATION_EFFECT,
     }),
     privateKey: secret("the private key for the backup host, as a secret,", "{ secure: … }").optional().register(docs, {
       description: "The private SSH key that logs in to the backup host; **secret**",
       default: "**required** with `host`",
       limits: "no passphrase",
+      effect: DESTINATION_EFFECT,
     }),
     s3: s3Schema.optional(),
     path: text("the path of the backup repository", "/srv/backups/acme").register(docs, {
       description: "The folder of the restic repository. The repository is created if it does not exist",
       limits: "letters, digits and `_ . / -`",
+      effect: "reload: A restic repository is created if the new backup path has none. Existing backups are not moved",
     }),
     password: secret("the password that encrypts backups, as a secret,", "{ secure: … }").register(docs, {
       description: "The password that encrypts the repository; **secret**",
       limits: "one line of at least 20 characters",
+      effect:
+        "reload: The new password is added to the repository, and [the previous one keeps working](backups.md#rotate-the-backup-credentials)",
     }),
     appendOnly: booleanSchema().default(false).register(docs, {
       description:
         "Set `true` if the backup host runs rclone instead of SFTP, so that [servers cannot delete backups](backups.md#backups-that-an-intruder-cannot-delete)",
+      effect: DESTINATION_EFFECT,
     }),
     method: patternStringSchema(/^(dump|physical)$/, "a backup method (`physical` or `dump`)", "physical")
       .default("physical")
       .register(docs, {
         limits: "`physical` or `dump`",
         description: "[How the SQL databases are backed up](backups.md#choose-a-method)",
+        effect: "reload: No database restarts, and existing backups can still be restored",
       }),
     hour: wholeNumber("an hour of the day, UTC", 0, 23, 3)
       .default(3)
-      .register(docs, { description: "The hour of the day (UTC) at which a backup is due" }),
+      .register(docs, { description: "The hour of the day (UTC) at which a backup is due", effect: "reload" }),
     everyHours: wholeNumber("a number of hours", 1, 24, 24).default(24).register(docs, {
       description: "Hours between backups, counted from `hour`",
       limits: "only 1, 2, 3, 4, 6, 8, 12 or 24",
+      effect: "reload",
     }),
     testEveryDays: wholeNumber("a number of days", 0, 365, 7).default(7).register(docs, {
       description: "Days between [scheduled test restores](backups.md#test-a-backup). 0 turns them off",
+      effect: "reload",
     }),
     keepDays: wholeNumber("a number of days", 1, 3650, DEFAULT_KEEP_DAYS)
       .optional()
@@ -109,10 +137,14 @@ export const backupSchema = z
         description: "The retention period in days, counted back from the newest backup",
         default: `\`${DEFAULT_KEEP_DAYS}\``,
         limits: "not with `appendOnly`",
+        effect:
+          "reload: If `keepDays` is lowered, the next backup permanently deletes the backups that are older than the new limit",
       }),
     logDays: wholeNumber("a number of days", 0, 14, 7).default(7).register(docs, {
       description:
         "The number of days for which [point-in-time recovery](backups.md#point-in-time-recovery) is possible. 0 turns off log archiving",
+      effect:
+        "restart: Changing `logDays` from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. If `logDays` is lowered, the next backup permanently deletes the older transaction logs",
     }),
   })
   .register(fieldDescriptions, {
@@ -122,56 +154,3 @@ export const backupSchema = z
     hidden: true,
   })
   .optional();
-
-const DESTINATION_CHANGE_EFFECT: StackKeyEffect = {
-  effect: "reload",
-  details:
-    "The first database server tests the new backup destination settings, and `pulumi up` fails if that server cannot back up",
-};
-
-const LOCATION_CHANGE_EFFECT: StackKeyEffect = {
-  effect: "reload",
-  details: `${DESTINATION_CHANGE_EFFECT.details}. Existing backups are not moved`,
-};
-
-/** What changing each `backup` setting of the stack file does to a running cluster. */
-export const BACKUP_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
-  "backup.host": LOCATION_CHANGE_EFFECT,
-  "backup.port": DESTINATION_CHANGE_EFFECT,
-  "backup.user": DESTINATION_CHANGE_EFFECT,
-  "backup.hostKey": DESTINATION_CHANGE_EFFECT,
-  "backup.privateKey": DESTINATION_CHANGE_EFFECT,
-  "backup.s3.endpoint": LOCATION_CHANGE_EFFECT,
-  "backup.s3.bucket": LOCATION_CHANGE_EFFECT,
-  "backup.s3.region": DESTINATION_CHANGE_EFFECT,
-  "backup.s3.accessKeyId": DESTINATION_CHANGE_EFFECT,
-  "backup.s3.secretAccessKey": DESTINATION_CHANGE_EFFECT,
-  "backup.s3.caCertificate": DESTINATION_CHANGE_EFFECT,
-  "backup.path": {
-    effect: "reload",
-    details: "A restic repository is created if the new backup path has none. Existing backups are not moved",
-  },
-  "backup.password": {
-    effect: "reload",
-    details:
-      "The new password is added to the repository, and [the previous one keeps working](backups.md#rotate-the-backup-credentials)",
-  },
-  "backup.appendOnly": DESTINATION_CHANGE_EFFECT,
-  "backup.method": {
-    effect: "reload",
-    details: "No database restarts, and existing backups can still be restored",
-  },
-  "backup.hour": { effect: "reload", details: "" },
-  "backup.everyHours": { effect: "reload", details: "" },
-  "backup.testEveryDays": { effect: "reload", details: "" },
-  "backup.keepDays": {
-    effect: "reload",
-    details:
-      "If `keepDays` is lowered, the next backup permanently deletes the backups that are older than the new limit",
-  },
-  "backup.logDays": {
-    effect: "restart",
-    details:
-      "Changing `logDays` from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. If `logDays` is lowered, the next backup permanently deletes the older transaction logs",
-  },
-};

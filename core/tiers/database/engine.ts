@@ -1,5 +1,4 @@
 import type { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect.ts";
 import type { ConfigFile } from "../../base/file.ts";
 import type { Daemon } from "../daemon.ts";
 import type { DebianLimit } from "../debianLimit.ts";
@@ -24,10 +23,7 @@ export interface DatabaseEngine {
   serverSettingRules: ServerSettingRule[];
   /** The path of the file with `database.settings`. The push decides whether a change to it needs a restart. */
   serverSettingsPath: string;
-  /**
-   * The stack file keys under `database` that only this engine supports, with the effect of changing each. Their values
-   * are in {@link DatabaseCluster.settings}.
-   */
+  /** The keys under `database` that only this engine supports. Their values are in {@link DatabaseCluster.settings}. */
   settingDefinitions: Record<string, EngineSettingDefinition>;
   /**
    * How the node that receives writes is chosen. `sticky`: the load balancers pick the first healthy node, and keep it
@@ -133,7 +129,7 @@ export interface WitnessDefinition {
   trustedUsers?: string[];
 }
 
-export interface EngineSettingDefinition extends StackKeyEffect {
+export interface EngineSettingDefinition {
   schema: z.ZodType;
   /** The reason why this setting cannot be `true` in a cluster with only two datacenters. */
   needsThreeDatacenters?: string;

@@ -28,10 +28,9 @@ export const DATABASE_TLS_SETTING: EngineSettingDefinition = {
     description: "[TLS](database-tls.md) for client connections. Traffic between the databases is always encrypted",
     default: "`none`",
     limits: "`none`, `offered`, `used` or `required`",
+    effect:
+      "restart: Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Galera's nodes restart one at a time between `none` and `offered`, and applications between `offered` and `used`",
   }),
-  effect: "restart",
-  details:
-    "Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Galera's nodes restart one at a time between `none` and `offered`, and applications between `offered` and `used`",
 };
 
 /** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */

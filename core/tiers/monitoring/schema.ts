@@ -1,5 +1,4 @@
 import { z } from "zod";
-import { defineStackKeyEffect, type StackKeyEffect } from "../../base/effect.ts";
 import {
   booleanSchema,
   docs,
@@ -11,6 +10,9 @@ import {
 } from "../../base/fields.ts";
 import { RECEIVER_NAMES } from "./receivers.ts";
 
+const RECEIVER_EFFECT =
+  "reload: Only Alertmanager restarts. Adding `alerts` installs the monitoring packages, and removing it deletes the stored metrics";
+
 // Alertmanager treats addresses as templates, so they must not contain braces.
 const addressSchema = (example: string) =>
   patternStringSchema(/^[\w+'=-]+(\.[\w+'=-]+)*@[a-z\d-]+(\.[a-z\d-]+)*$/i, "an email address", example);
@@ -20,25 +22,39 @@ const emailSchema = z
     to: z
       .array(addressSchema("ops@acme.example"))
       .register(fieldDescriptions, { what: "a list of email addresses", example: "[ops@acme.example]" })
-      .register(docs, { description: "A list of the addresses that receive [alerts](monitor.md#turn-on-alerts)" }),
-    from: addressSchema("cluster@acme.example").register(docs, { description: "The sender's address" }),
+      .register(docs, {
+        description: "A list of the addresses that receive [alerts](monitor.md#turn-on-alerts)",
+        effect: RECEIVER_EFFECT,
+      }),
+    from: addressSchema("cluster@acme.example").register(docs, {
+      description: "The sender's address",
+      effect: RECEIVER_EFFECT,
+    }),
     host: patternStringSchema(/^[a-z\d][a-z\d.-]*$/i, "a host name or IPv4 address", "smtp.acme.example").register(
       docs,
       {
         description: "The SMTP server",
+        effect: RECEIVER_EFFECT,
       },
     ),
-    port: portSchema(587).default(587).register(docs, { description: "The SMTP port. 465 uses implicit TLS" }),
+    port: portSchema(587)
+      .default(587)
+      .register(docs, { description: "The SMTP port. 465 uses implicit TLS", effect: RECEIVER_EFFECT }),
     tls: booleanSchema().default(true).register(docs, {
       description: "Set `false` for a relay without STARTTLS",
       limits: "must be `true` with `user`",
+      effect: RECEIVER_EFFECT,
     }),
     user: text("the SMTP user", "acme")
       .optional()
-      .register(docs, { description: "The SMTP user", default: "no login" }),
+      .register(docs, { description: "The SMTP user", default: "no login", effect: RECEIVER_EFFECT }),
     password: secret("the SMTP password, as a secret,", "{ secure: … }")
       .optional()
-      .register(docs, { description: "The SMTP password; **secret**", default: "**required** with `user`" }),
+      .register(docs, {
+        description: "The SMTP password; **secret**",
+        default: "**required** with `user`",
+        effect: RECEIVER_EFFECT,
+      }),
   })
   .register(fieldDescriptions, {
     what: "a map of email settings",
@@ -50,11 +66,14 @@ const secretSchema = (what: string) => secret(`${what}, as a secret,`, "{ secure
 
 const telegramSchema = z
   .strictObject({
-    token: secretSchema("the bot's token").register(docs, { description: "The token of a Telegram bot; **secret**" }),
+    token: secretSchema("the bot's token").register(docs, {
+      description: "The token of a Telegram bot; **secret**",
+      effect: RECEIVER_EFFECT,
+    }),
     chatId: z
       .number()
       .register(fieldDescriptions, { what: "the numeric ID of a Telegram chat", example: "-1001234567890" })
-      .register(docs, { description: "The numeric ID of the chat that the bot writes to" }),
+      .register(docs, { description: "The numeric ID of the chat that the bot writes to", effect: RECEIVER_EFFECT }),
   })
   .register(fieldDescriptions, {
     what: "a map of Telegram settings",
@@ -66,9 +85,11 @@ const pushoverSchema = z
   .strictObject({
     token: secretSchema("the application's token").register(docs, {
       description: "The API token of a Pushover application; **secret**",
+      effect: RECEIVER_EFFECT,
     }),
     userKey: secretSchema("the user or group key").register(docs, {
       description: "The key of the Pushover user or group; **secret**",
+      effect: RECEIVER_EFFECT,
     }),
   })
   .register(fieldDescriptions, {
@@ -82,29 +103,40 @@ const alertsSchema = z
     email: emailSchema.optional(),
     webhook: secretSchema("the webhook's URL")
       .optional()
-      .register(docs, { description: "A URL that receives alerts in Alertmanager's JSON format; **secret**" }),
+      .register(docs, {
+        description: "A URL that receives alerts in Alertmanager's JSON format; **secret**",
+        effect: RECEIVER_EFFECT,
+      }),
     slack: secretSchema("the webhook's URL")
       .optional()
-      .register(docs, { description: "The URL of a Slack incoming webhook; **secret**" }),
+      .register(docs, { description: "The URL of a Slack incoming webhook; **secret**", effect: RECEIVER_EFFECT }),
     discord: secretSchema("the webhook's URL")
       .optional()
-      .register(docs, { description: "The URL of a Discord webhook; **secret**" }),
+      .register(docs, { description: "The URL of a Discord webhook; **secret**", effect: RECEIVER_EFFECT }),
     teams: secretSchema("the workflow's URL").optional().register(docs, {
       description: "The URL of a Microsoft Teams workflow; **secret**",
       limits: "needs Debian 13 on the load balancers",
+      effect: RECEIVER_EFFECT,
     }),
     telegram: telegramSchema.optional(),
     pagerduty: secretSchema("the integration key")
       .optional()
-      .register(docs, { description: "The integration key for PagerDuty's Events API v2; **secret**" }),
+      .register(docs, {
+        description: "The integration key for PagerDuty's Events API v2; **secret**",
+        effect: RECEIVER_EFFECT,
+      }),
     pushover: pushoverSchema.optional(),
     criticalOnly: z
       .array(z.enum(RECEIVER_NAMES).register(fieldDescriptions, { what: "a receiver", example: "pagerduty" }))
       .register(fieldDescriptions, { what: "a list of receivers", example: "[pagerduty]" })
       .optional()
-      .register(docs, { description: "A list of the receivers that get no warnings, such as `[pagerduty]`" }),
+      .register(docs, {
+        description: "A list of the receivers that get no warnings, such as `[pagerduty]`",
+        effect: RECEIVER_EFFECT,
+      }),
     heartbeat: secretSchema("the heartbeat's URL").optional().register(docs, {
       description: "A URL that is called every two minutes while alerts can be delivered; **secret**",
+      effect: RECEIVER_EFFECT,
     }),
   })
   .register(fieldDescriptions, {
@@ -119,26 +151,8 @@ export const MONITORING_SCHEMA_FIELDS = {
     description:
       "Set `true` to let `monitoring.from` [scrape every server](monitor.md#use-your-own-prometheus) through the load balancers",
     limits: "not on existing hosts",
+    effect:
+      "handover: HAProxy starts or stops forwarding requests to the node exporters, which are installed if necessary",
   }),
   alerts: alertsSchema.optional(),
-};
-
-const RECEIVER_CHANGE_EFFECT = defineStackKeyEffect(
-  "reload",
-  "Only Alertmanager restarts. Adding `alerts` installs the monitoring packages, and removing it deletes the stored metrics",
-);
-
-export const MONITORING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
-  "monitoring.exposeServers": defineStackKeyEffect(
-    "handover",
-    "HAProxy starts or stops forwarding requests to the node exporters, which are installed if necessary",
-  ),
-  ...Object.fromEntries(
-    Object.entries(alertsSchema.shape)
-      .flatMap(([key, schema]) => {
-        const value = schema.unwrap();
-        return "shape" in value ? Object.keys(value.shape).map((child) => `${key}.${child}`) : key;
-      })
-      .map((key) => [`monitoring.alerts.${key}`, RECEIVER_CHANGE_EFFECT]),
-  ),
 };

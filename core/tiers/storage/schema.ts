@@ -1,17 +1,20 @@
 import { z } from "zod";
-import { bootVolumeChangeEffects, bootVolumeSchema } from "../../base/bootVolume.ts";
-import { defineStackKeyEffect, IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect.ts";
+import { bootVolumeSchema } from "../../base/bootVolume.ts";
 import {
   booleanSchema,
   docs,
   fieldDescriptions,
   flavorSchema,
+  IMAGE_EFFECT,
   imageSchema,
   patternStringSchema,
   perDatacenterSchema,
   text,
   wholeNumber,
 } from "../../base/fields.ts";
+
+const VOLUME_EFFECT =
+  "nothing: Existing volumes keep their setting. A data node that `mayReplace` recreates gets a new volume with the new setting, and copies the data from the other data node";
 
 const MAX_SIZE_GIB = 16384;
 
@@ -28,12 +31,16 @@ export const storageSchema = z
       .register(docs, {
         description: "[Your own NFS export](storage.md#use-your-own-nfs-server), instead of storage servers",
         limits: "a host name or an IPv4 address; NFS version 4; no other key under `storage`",
+        effect:
+          "refused: The export can change only while no group has shared folders, and no files are copied. See [Move the files to other storage](storage.md#move-the-files-to-other-storage)",
       }),
     size: wholeNumber("a size in GiB", 1, MAX_SIZE_GIB, 50).optional().register(docs, {
       description:
         "The size of each of the two Cinder volumes, in GiB. On dedicated hosts, the size that each `disk` must at least have",
       default: "**required** without `nfs`",
       limits: "can only grow",
+      effect:
+        "reload: The volumes and the file system grow while they are in use. A smaller size is refused. On dedicated hosts, enlarge both disks first",
     }),
     disk: perDatacenterSchema(patternStringSchema(DISK_PATTERN, DISK_NOUN, DISK_EXAMPLE), DISK_NOUN, DISK_EXAMPLE)
       .optional()
@@ -41,6 +48,8 @@ export const storageSchema = z
         description: "The [empty disk](storage.md#on-dedicated-hosts) of each data node, optionally per datacenter",
         default: "**required** on dedicated hosts, without `nfs`",
         limits: "a path in `/dev/disk/by-id`; only on dedicated hosts",
+        effect:
+          "refused: A data node gets another disk only when its host is [reinstalled](storage.md#on-dedicated-hosts)",
       }),
     datacenters: z
       .array(text("the name of a datacenter", "dc1"))
@@ -50,62 +59,40 @@ export const storageSchema = z
         description: "The two datacenters that store the data. The third datacenter gets the quorum node",
         default: "the keys of `disk`, or else the two datacenters with the lowest slots, excluding a witness",
         limits: "not a witness; cannot be changed after creation",
+        effect:
+          "refused: To move a data node, change its datacenter's `availabilityZone` and list the server in `mayReplace`",
       }),
     flavor: flavorSchema()
       .default("m1.small")
-      .register(docs, { description: "The OpenStack flavor, optionally per datacenter" }),
+      .register(docs, {
+        description: "The OpenStack flavor, optionally per datacenter",
+        effect:
+          "stop: Servers are resized one at a time. Access to shared folders pauses while NFS moves to the other data node",
+      }),
     bootVolume: bootVolumeSchema(),
     image: imageSchema()
       .optional()
-      .register(docs, { description: "The image of the storage servers", default: "`image`" }),
+      .register(docs, { description: "The image of the storage servers", default: "`image`", effect: IMAGE_EFFECT }),
     volumeType: text("the name of a volume type", "ssd")
       .optional()
-      .register(docs, { description: "The Cinder volume type", default: "the cloud's default type" }),
+      .register(docs, {
+        description: "The Cinder volume type",
+        default: "the cloud's default type",
+        effect: VOLUME_EFFECT,
+      }),
     volumeZone: perDatacenterSchema(text("the name of a Cinder zone", "nova"), "the name of a Cinder zone", "nova")
       .optional()
       .register(docs, {
         description: "The Cinder availability zone, optionally per datacenter",
         default: "the datacenter's `availabilityZone`",
+        effect: VOLUME_EFFECT,
       }),
     backup: booleanSchema().optional().register(docs, {
       description: "Whether the shared folders are backed up",
       default: "`true` with `backup`",
       limits: "needs `backup`",
+      effect: "reload: Turning backups off does not delete existing backups",
     }),
   })
   .register(fieldDescriptions, { what: "a map that describes the shared storage", example: "{ size: 50 }" })
   .optional();
-
-const VOLUME_SETTING_EFFECT = defineStackKeyEffect(
-  "nothing",
-  "Existing volumes keep their setting. A data node that `mayReplace` recreates gets a new volume with the new setting, and copies the data from the other data node",
-);
-
-/** What changing each stack file key under `storage` does to a running cluster. */
-export const STORAGE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
-  "storage.nfs": defineStackKeyEffect(
-    "refused",
-    "The export can change only while no group has shared folders, and no files are copied. See [Move the files to other storage](storage.md#move-the-files-to-other-storage)",
-  ),
-  "storage.size": defineStackKeyEffect(
-    "reload",
-    "The volumes and the file system grow while they are in use. A smaller size is refused. On dedicated hosts, enlarge both disks first",
-  ),
-  "storage.disk": defineStackKeyEffect(
-    "refused",
-    "A data node gets another disk only when its host is [reinstalled](storage.md#on-dedicated-hosts)",
-  ),
-  "storage.datacenters": defineStackKeyEffect(
-    "refused",
-    "To move a data node, change its datacenter's `availabilityZone` and list the server in `mayReplace`",
-  ),
-  "storage.flavor": defineStackKeyEffect(
-    "stop",
-    "Servers are resized one at a time. Access to shared folders pauses while NFS moves to the other data node",
-  ),
-  ...bootVolumeChangeEffects("storage"),
-  "storage.image": IMAGE_CHANGE_EFFECT,
-  "storage.volumeType": VOLUME_SETTING_EFFECT,
-  "storage.volumeZone": VOLUME_SETTING_EFFECT,
-  "storage.backup": defineStackKeyEffect("reload", "Turning backups off does not delete existing backups"),
-};

@@ -1,4 +1,3 @@
-import type { StackKeyEffect } from "../../base/effect.ts";
 import { docs, booleanSchema } from "../../base/fields.ts";
 
 /** The `backup` setting of a data store that has a `backup-NAME.sh` script; see backup-store.sh. */
@@ -7,11 +6,8 @@ export const STORE_BACKUP_SCHEMA_FIELDS = {
     description: "Whether the store is [backed up](backups.md#stores)",
     default: "`true` with `backup`, unless the store is a cache",
     limits: "needs `backup`",
+    effect: "reload: Turning backups off does not delete existing backups",
   }),
-};
-
-export const STORE_BACKUP_CHANGE_EFFECTS: Record<keyof typeof STORE_BACKUP_SCHEMA_FIELDS, StackKeyEffect> = {
-  backup: { effect: "reload", details: "Turning backups off does not delete existing backups" },
 };
 
 /** Whether a cluster with backups includes this store in them. */

@@ -1,7 +1,6 @@
 import { z } from "zod";
-import { bootVolumeChangeEffects, bootVolumeSchema } from "../../base/bootVolume.ts";
-import { IMAGE_CHANGE_EFFECT, type StackKeyEffect } from "../../base/effect.ts";
-import { docs, fieldDescriptions, flavorSchema, imageSchema } from "../../base/fields.ts";
+import { bootVolumeSchema } from "../../base/bootVolume.ts";
+import { docs, fieldDescriptions, flavorSchema, IMAGE_EFFECT, imageSchema } from "../../base/fields.ts";
 import type { Store } from "./store.ts";
 import { STORES } from "./stores.ts";
 
@@ -12,6 +11,7 @@ const buildStoreSchema = ({ title, settingSchemas: keys, flavorNote, supportedDe
         .default("m1.small")
         .register(docs, {
           description: `The OpenStack flavor, optionally per datacenter${flavorNote ? `. ${flavorNote}` : ""}`,
+          effect: "stop: Servers are resized one at a time, and only while the others are healthy",
         }),
       bootVolume: bootVolumeSchema(),
       image: imageSchema()
@@ -20,6 +20,7 @@ const buildStoreSchema = ({ title, settingSchemas: keys, flavorNote, supportedDe
           description: `The image of the ${title} servers`,
           default: "`image`",
           limits: `the same Debian release as the deployed servers${supportedDebianUpgrade ? ", except to [move from 12 to 13](change-a-cluster.md#move-from-debian-12-to-13)" : ""}`,
+          effect: IMAGE_EFFECT,
         }),
       ...keys,
     })
@@ -30,18 +31,3 @@ export const storesSchema = z
   .strictObject(Object.fromEntries(Object.entries(STORES).map(([name, store]) => [name, buildStoreSchema(store)])))
   .register(fieldDescriptions, { what: "a map of stores by name", example: "{ redis: {} }" })
   .prefault({});
-
-const FLAVOR_CHANGE_EFFECT: StackKeyEffect = {
-  effect: "stop",
-  details: "Servers are resized one at a time, and only while the others are healthy",
-};
-
-/** What changing each stack file key under `stores` does to a running cluster. */
-export const STORE_SETTING_CHANGE_EFFECTS: Record<string, StackKeyEffect> = Object.fromEntries(
-  Object.entries(STORES).flatMap(([name, { settingChangeEffects: effects }]) => [
-    ...Object.entries(bootVolumeChangeEffects(`stores.${name}`)),
-    ...Object.entries({ flavor: FLAVOR_CHANGE_EFFECT, image: IMAGE_CHANGE_EFFECT, ...effects }).map(
-      ([key, each]) => [`stores.${name}.${key}`, each] as const,
-    ),
-  ]),
-);

@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
 import type { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect.ts";
 import type { ConfigFile } from "../../base/file.ts";
 import type { Daemon } from "../daemon.ts";
 import type { DebianLimit } from "../debianLimit.ts";
@@ -20,8 +19,6 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   settingSchemas: Keys;
   /** Sizing advice or hardware requirements, appended to the description of `flavor`. */
   flavorNote?: string;
-  /** What changing each of the data store's settings does to a running cluster. */
-  settingChangeEffects: Record<keyof Keys, StackKeyEffect>;
   /**
    * The index of the block of internal IP addresses for this data store's servers. The index must be unique among
    * stores and never change. See core/plan/addresses.ts.

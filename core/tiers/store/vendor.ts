@@ -1,5 +1,4 @@
 import type { z } from "zod";
-import type { StackKeyEffect } from "../../base/effect.ts";
 import { docs, patternStringSchema } from "../../base/fields.ts";
 import { type ConfigFile, file, PINNED_PACKAGES_PATH } from "../../base/file.ts";
 
@@ -36,6 +35,7 @@ export function buildAptRepositorySchemaFields({
     version: patternStringSchema(versions.pattern, versions.description, versions.example).register(docs, {
       description: `The version of the \`${packageName}\` package. \`ha-cluster patch\` does not change it`,
       limits: `\`${versions.example.replace(/\d+$/, "N")}\`${forbidsDowngrade ? "; no downgrades" : ""}`,
+      effect: `restart: Servers restart one at a time, each after downloading the package and while the others are healthy${forbidsDowngrade ? ". A downgrade is refused" : ""}`,
     }),
     // No credentials, because the URL is shown in every preview.
     repository: patternStringSchema(
@@ -47,6 +47,7 @@ export function buildAptRepositorySchemaFields({
       .register(docs, {
         description: `The URL of the vendor's apt repository or a mirror (suite \`${suite}\`, component \`main\`)`,
         limits: "no credentials in the URL",
+        effect: "reload: `pulumi up` fails if a server cannot read the new apt repository",
       }),
     repositoryKey: patternStringSchema(
       PGP_PUBLIC_KEY_PATTERN,
@@ -55,28 +56,12 @@ export function buildAptRepositorySchemaFields({
     ).register(docs, {
       description: "The public OpenPGP key that signs the repository",
       limits: "one ASCII-armored block",
+      effect: "reload: `pulumi up` fails if the new OpenPGP key does not verify the apt repository's signature",
     }),
   };
 }
 
-type AptRepositorySchemaFields = ReturnType<typeof buildAptRepositorySchemaFields>;
-export type VendorSettings = z.output<z.ZodObject<AptRepositorySchemaFields>>;
-
-export function defineAptRepositoryChangeEffects({
-  forbidsDowngrade: oneWay,
-}: VendorRepository): Record<keyof AptRepositorySchemaFields, StackKeyEffect> {
-  return {
-    version: {
-      effect: "restart",
-      details: `Servers restart one at a time, each after downloading the package and while the others are healthy${oneWay ? ". A downgrade is refused" : ""}`,
-    },
-    repository: { effect: "reload", details: "`pulumi up` fails if a server cannot read the new apt repository" },
-    repositoryKey: {
-      effect: "reload",
-      details: "`pulumi up` fails if the new OpenPGP key does not verify the apt repository's signature",
-    },
-  };
-}
+export type VendorSettings = z.output<z.ZodObject<ReturnType<typeof buildAptRepositorySchemaFields>>>;
 
 export function renderPinnedVersionFile(vendor: VendorRepository, { version }: VendorSettings): ConfigFile {
   return file(PINNED_PACKAGES_PATH, `${vendor.package} ${version}\n`);

@@ -10,6 +10,9 @@ import {
   wholeNumber,
 } from "../../../base/fields.ts";
 
+const PROTOCOL_EFFECT =
+  "handover: The servers must accept the old and the new protocol until all load balancers are updated";
+
 /* The keys that select HAProxy features; see docs/load-balancing.md. */
 
 function listOf<T extends z.ZodType>(item: T, what: string, example: string) {
@@ -43,9 +46,13 @@ const headerChanges = (direction: "request" | "response") =>
         .record(z.string(), text("a header value", "production"))
         .register(fieldDescriptions, { what: "a map of header values by name", example: "{ X-Stage: production }" })
         .optional()
-        .register(docs, { description: `The value of a ${direction} header to add or replace, as literal text` }),
+        .register(docs, {
+          description: `The value of a ${direction} header to add or replace, as literal text`,
+          effect: "handover",
+        }),
       remove: listOf(text("a header name", "X-Debug"), "header names", "X-Debug").register(docs, {
         description: `A list of the ${direction} headers to remove`,
+        effect: "handover",
       }),
     })
     .register(fieldDescriptions, { what: "a map with `set` or `remove`", example: "{ remove: [X-Debug] }" })
@@ -73,6 +80,7 @@ export const backendOptionsSchema = z.object({
       "The balancing algorithm. `source` keeps each client address [on one server](load-balancing.md#stickiness)",
     default: "`roundrobin`; for TCP or with `maxConnectionsPerServer`, `leastconn`",
     limits: "`roundrobin`, `leastconn`, `source`, `first` or, for HTTP, `uri`",
+    effect: "handover: Clients may move to another server",
   }),
   weights: z
     .record(z.string(), wholeNumber("a weight", 1, 256, 2))
@@ -83,21 +91,25 @@ export const backendOptionsSchema = z.object({
         "The weight of a [server or of a datacenter's servers](load-balancing.md#weights-and-backup-servers)",
       default: "`1`",
       limits: "1 to 256",
+      effect: "handover: With `balance: source`, some clients move to another server",
     }),
   backupServers: listOf(text("a server or datacenter", "dc3"), "servers or datacenters", "dc3").register(docs, {
     description: "A list of the servers or datacenters that receive traffic only while all other servers are down",
+    effect: "handover",
   }),
   cookie: patternStringSchema(/^[\w-]{1,64}$/, "a cookie name", "SERVERID")
     .optional()
     .register(docs, {
       description: "The name of a cookie that keeps every browser [on one server](load-balancing.md#stickiness)",
       default: "only visitors with a session get such a cookie",
+      effect: "handover: With a new cookie name, every browser is assigned a server again",
     }),
   httpReuse: oneOf("never", "safe", "aggressive", "always").register(docs, {
     description: "Which requests may [reuse a connection to a server](load-balancing.md#connection-reuse)",
     default:
       "`always`, but only between closely spaced requests; for a group with `addresses`, `jar` or `command`, `never`; with `grpc`, `safe`",
     limits: "`never`, `safe`, `aggressive` or `always`",
+    effect: "handover",
   }),
   serverTls: z
     .strictObject({
@@ -106,10 +118,12 @@ export const backendOptionsSchema = z.object({
           "Encrypts connections to the servers. This name is sent with SNI, and must be in their certificates",
         default: "none: no TLS",
         limits: UNMANAGED_ONLY,
+        effect: PROTOCOL_EFFECT,
       }),
       ca: multilineStringSchema("a CA certificate", "the certificate in PEM format").optional().register(docs, {
         description: "The CA certificates (PEM) that the servers' certificates are verified against",
         default: "the load balancer's `ca-certificates` package",
+        effect: "handover",
       }),
     })
     .register(fieldDescriptions, { what: "a map with `host` and `ca`", example: "{ host: app.example.com }" })
@@ -117,11 +131,13 @@ export const backendOptionsSchema = z.object({
   sendProxy: oneOf("v1", "v2").register(docs, {
     description: "The PROXY protocol version that reports the client's address to the servers",
     limits: `\`v1\` or \`v2\`; ${UNMANAGED_ONLY}`,
+    effect: PROTOCOL_EFFECT,
   }),
   grpc: booleanSchema().optional().register(docs, {
     description: "Whether to use HTTP/2 to the servers, as gRPC requires. The default health check is then `tcp`",
     default: "`false`",
     limits: UNMANAGED_ONLY,
+    effect: PROTOCOL_EFFECT,
   }),
   requestHeaders: headerChanges("request"),
   responseHeaders: headerChanges("response"),
@@ -134,13 +150,16 @@ export const backendOptionsSchema = z.object({
     .register(docs, {
       description: "The `Strict-Transport-Security` header of HTTPS responses, such as `max-age=31536000`",
       limits: "needs `https`",
+      effect: "handover: Browsers remember the old value until it expires. To revoke it, set `max-age=0`",
     }),
   redirects: listOf(redirect, "redirects", "{ path: /old, location: /new }").register(docs, {
     description: "A list of [redirects](load-balancing.md#redirects). The first match applies",
+    effect: "handover",
   }),
   compression: booleanSchema().optional().register(docs, {
     description: "Whether to compress HTML, CSS, JavaScript, JSON, XML, SVG and plain text responses with gzip",
     default: "`false`",
+    effect: "handover",
   }),
   errorPages: z
     .record(z.string(), multilineStringSchema("an HTML page", "the page's HTML"))
@@ -150,33 +169,45 @@ export const backendOptionsSchema = z.object({
       description:
         "The HTML that replaces HAProxy's own page for a status. The application's responses are not replaced",
       limits: "for 403, 429, 500, 502, 503 and 504; at most 14,000 bytes",
+      effect: "handover",
     }),
   maintenance: booleanSchema().optional().register(docs, {
     description: "Whether every request gets the [503 page](load-balancing.md#error-and-maintenance-pages)",
     default: "`false`",
+    effect: "handover",
   }),
   maintenanceAllow: networkList().register(docs, {
     description: "A list of the networks that still reach the application during `maintenance`",
+    effect: "handover",
   }),
   allow: networkList().register(docs, {
     description:
       "A list of the only IPv4 and IPv6 networks that [may use the service](load-balancing.md#access-control)",
     default: "all clients",
+    effect: "handover",
   }),
-  deny: networkList().register(docs, { description: "A list of the networks that are refused, even if in `allow`" }),
+  deny: networkList().register(docs, {
+    description: "A list of the networks that are refused, even if in `allow`",
+    effect: "handover: Open TCP connections and WebSockets of a denied client continue for up to ten minutes",
+  }),
   basicAuth: passwordsByUser().optional().register(docs, {
     description: "A user's password. If there are users, every request needs HTTP basic authentication",
     limits: "a secret",
+    effect: "handover",
   }),
   rateLimit: z
     .strictObject({
       requests: wholeNumber("a number of requests", 1, 1_000_000, 100).register(docs, {
         description: "The HTTP requests or TCP connections that one client may make in `period`",
         default: "no limit",
+        effect: "handover",
       }),
       period: wholeNumber("a number of seconds", 1, 3600, 10)
         .default(10)
-        .register(docs, { description: "The length of the rate limit's sliding window, in seconds" }),
+        .register(docs, {
+          description: "The length of the rate limit's sliding window, in seconds",
+          effect: "handover",
+        }),
     })
     .register(fieldDescriptions, { what: "a map with `requests` and `period`", example: "{ requests: 100 }" })
     .optional(),
@@ -184,11 +215,12 @@ export const backendOptionsSchema = z.object({
     .strictObject({
       path: urlPath("/haproxy-stats")
         .default("/haproxy-stats")
-        .register(docs, { description: "The path of HAProxy's read-only statistics page" }),
+        .register(docs, { description: "The path of HAProxy's read-only statistics page", effect: "handover" }),
       users: passwordsByUser().register(docs, {
         description: "The password of a user who may see the statistics page",
         default: "none: no statistics page",
         limits: "a secret",
+        effect: "handover",
       }),
     })
     .register(fieldDescriptions, {
@@ -200,9 +232,11 @@ export const backendOptionsSchema = z.object({
     .strictObject({
       backend: lineList("default-server slowstart 30s").register(docs, {
         description: "A list of [raw lines](load-balancing.md#raw-lines) for the service's backend",
+        effect: "handover",
       }),
       frontend: lineList("option clitcpka").register(docs, {
         description: "A list of raw lines for the frontend of a TCP service",
+        effect: "handover",
       }),
     })
     .register(fieldDescriptions, { what: "a map of lines by section", example: "{ backend: [retries 5] }" })
@@ -215,37 +249,48 @@ export const haproxySchema = z
       description:
         "The total size of the headers of a request or response, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
       default: "about 15,000 in HAProxy, and 8,190 in most runtimes",
+      effect:
+        "restart: The load balancers are updated first. Applications whose runtime limits the header size then restart",
     }),
     accessLogDays: wholeNumber("a number of days", 0, 365, 30).optional().register(docs, {
       description: "How many days the load balancers keep the [access log](access-log.md). `0` turns it off",
       default: "`14`; existing hosts log to their syslog",
       limits: "on existing hosts, only `0`",
+      effect:
+        "handover: Older requests are deleted at once, and `0` deletes them all. The VIPs move only for a change from or to `0`",
     }),
     normalizePaths: booleanSchema().default(true).register(docs, {
       description: "Whether `paths` also match [other spellings of a path](load-balancing.md#path-normalization)",
       limits: "no effect before HAProxy 2.2",
+      effect: "handover",
     }),
     acceptProxyFrom: networkList().register(docs, {
       description:
         "A list of the networks of upstream proxies that start every connection to a service with a PROXY protocol header. `clients.connections` does not apply to them",
       limits: "must not cover all addresses",
+      effect: "handover",
     }),
     extraLines: z
       .strictObject({
         global: lineList("nbthread 2").register(docs, {
           description: "A list of [raw lines](load-balancing.md#raw-lines) for the `global` section",
+          effect: "handover",
         }),
         defaults: lineList("option log-health-checks").register(docs, {
           description: "A list of raw lines for the `defaults` section, which also applies to databases and stores",
+          effect: "handover",
         }),
         http: lineList("monitor-uri /ping").register(docs, {
           description: "A list of raw lines for the frontend that all HTTP ports share",
+          effect: "handover",
         }),
         https: lineList("monitor-uri /ping").register(docs, {
           description: "A list of raw lines for the frontend that all HTTPS ports share",
+          effect: "handover",
         }),
         sections: lineList("cache pages").register(docs, {
           description: "A list of raw lines that form additional sections, such as `cache` or `userlist`",
+          effect: "handover",
         }),
       })
       .register(fieldDescriptions, { what: "a map of lines by section", example: "{ global: [nbthread 2] }" })

@@ -56,9 +56,8 @@ export const galera: DatabaseEngine = {
           "Whether [new tables must use InnoDB](storage-engines.md). Galera does not replicate the rows of other storage engines",
         default: "`true`",
         limits: "Galera only",
+        effect: "reload: MariaDB does not restart. The new `enforceInnodb` value applies to new database connections",
       }),
-      effect: "reload",
-      details: "MariaDB does not restart. The new `enforceInnodb` value applies to new database connections",
     },
     writeSetCache: {
       schema: wholeNumber("a number of MiB", 128, 1_000_000, 4096).register(docs, {
@@ -66,17 +65,16 @@ export const galera: DatabaseEngine = {
           "The size in MiB of Galera's write-set cache. A returning node needs a full state transfer if it has missed more than this",
         default: "[follows the disk](database-settings.md#automatic-sizes)",
         limits: "Galera only",
+        effect:
+          "reload: MariaDB does not restart. The new size [waits for a restart](database-settings.md#pending-restarts)",
       }),
-      effect: "reload",
-      details: "MariaDB does not restart. The new size [waits for a restart](database-settings.md#pending-restarts)",
     },
     mariabackupAbove: {
       schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024).register(docs, {
         description: "Ignored, because every state transfer uses mariadb-backup",
         limits: "Galera only",
+        effect: "reload: Nothing changes, because `mariabackupAbove` is ignored",
       }),
-      effect: "reload",
-      details: "Nothing changes, because `mariabackupAbove` is ignored",
     },
   },
   writerSelection: "sticky",

@@ -11,10 +11,9 @@ export const EXTENSION_SETTING_DEFINITIONS: Record<string, EngineSettingDefiniti
       .register(docs, {
         description: "A list of [extensions](database-settings.md#postgresql-extensions) to create in every database",
         limits: "PostgreSQL only",
+        effect:
+          "reload: An extension that is removed from the list is not dropped. Adding or removing `pg_stat_statements` restarts the PostgreSQL nodes one at a time",
       }),
-    effect: "reload",
-    details:
-      "An extension that is removed from the list is not dropped. Adding or removing `pg_stat_statements` restarts the PostgreSQL nodes one at a time",
   },
   extensionPackages: {
     schema: z
@@ -25,9 +24,9 @@ export const EXTENSION_SETTING_DEFINITIONS: Record<string, EngineSettingDefiniti
       .register(docs, {
         description: "A list of Debian packages with extensions that are not part of PostgreSQL",
         limits: "PostgreSQL only; each name starts with `postgresql-`",
+        effect:
+          "reload: New packages are installed. A package that is removed from the list stays on the deployed servers",
       }),
-    effect: "reload",
-    details: "New packages are installed. A package that is removed from the list stays on the deployed servers",
   },
 };
 

@@ -46,9 +46,9 @@ export const postgresql: DatabaseEngine = {
           "Whether writes wait while there is no standby. If `false`, the primary continues alone, and there is no automatic failover until a standby has caught up",
         default: "`false`",
         limits: "PostgreSQL only; needs three datacenters",
+        effect:
+          "reload: Updating the first PostgreSQL node applies the new `strict` value to the whole database cluster",
       }),
-      effect: "reload",
-      details: "Updating the first PostgreSQL node applies the new `strict` value to the whole database cluster",
       needsThreeDatacenters: "every write would block while either database is patched, resized or recreated",
     },
     leaderTtl: {
@@ -57,9 +57,9 @@ export const postgresql: DatabaseEngine = {
           "Seconds after which an unresponsive primary is replaced. After half this time, a primary stops writing if it cannot reach its peers, or [switches over if only the load balancer cannot reach it](postgresql.md#a-primary-that-clients-cannot-reach)",
         default: `\`${DEFAULT_POSTGRESQL_SETTINGS.leaderTtl}\``,
         limits: `PostgreSQL only; at least ${PATRONI_MIN_TTL} on Debian 13`,
+        effect:
+          "reload: Updating the first PostgreSQL node applies the new `leaderTtl` value to the whole database cluster",
       }),
-      effect: "reload",
-      details: "Updating the first PostgreSQL node applies the new `leaderTtl` value to the whole database cluster",
     },
     failsafe: {
       schema: booleanSchema().register(docs, {
@@ -67,9 +67,9 @@ export const postgresql: DatabaseEngine = {
           "Whether the primary keeps accepting writes during an etcd outage, as long as it reaches all standbys (Patroni's `failsafe_mode`)",
         default: `\`true\` if \`leaderTtl\` is ${PATRONI_MIN_TTL} or more`,
         limits: "PostgreSQL only",
+        effect:
+          "reload: Updating the first PostgreSQL node applies the new `failsafe` value to the whole database cluster",
       }),
-      effect: "reload",
-      details: "Updating the first PostgreSQL node applies the new `failsafe` value to the whole database cluster",
     },
     ...EXTENSION_SETTING_DEFINITIONS,
     watchdog: {
@@ -78,9 +78,9 @@ export const postgresql: DatabaseEngine = {
           "Whether a [watchdog](postgresql.md#watchdog) resets the primary's server when Patroni hangs or is killed",
         default: "`false`",
         limits: "PostgreSQL only",
+        effect:
+          "restart: PostgreSQL nodes restart one at a time. The primary switches over to a standby before it restarts",
       }),
-      effect: "restart",
-      details: "PostgreSQL nodes restart one at a time. The primary switches over to a standby before it restarts",
     },
   },
   writerSelection: "elected",

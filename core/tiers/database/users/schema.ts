@@ -1,6 +1,8 @@
 import { z } from "zod";
-import type { StackKeyEffect } from "../../../base/effect.ts";
 import { docs, fieldDescriptions, secret, text } from "../../../base/fields.ts";
+
+const PRIVILEGE_EFFECT =
+  "reload: Updating the first database node applies the new privileges to all nodes. Open sessions may keep their old privileges";
 
 const databaseListSchema = () =>
   z
@@ -15,6 +17,8 @@ export const DATABASE_ACCESS_SCHEMA_FIELDS = {
   databases: databaseListSchema().register(docs, {
     description: "A list of [additional databases](databases-and-users.md). The database `app` always exists",
     limits: "each name has at most 32 lowercase letters, digits and underscores",
+    effect:
+      "reload: A database that is removed from `database.databases` keeps its data and stays in physical backups, but gets no new dumps",
   }),
   users: z
     .record(
@@ -24,14 +28,18 @@ export const DATABASE_ACCESS_SCHEMA_FIELDS = {
           password: secret("the user's password, as a secret,", "{ secure: … }").register(docs, {
             description: "The password of an additional database user; **secret**",
             limits: "16 to 128 characters, without quotes or spaces; user names follow the rules for database names",
+            effect:
+              "reload: The old password stops working immediately; see [how to rotate without failed requests](databases-and-users.md#change-a-users-password). A removed user is locked, and its sessions are closed",
           }),
           reads: databaseListSchema().register(docs, {
             description: "A list of the databases that the user may read",
             limits: "`app`, a group's `database`, or names from `database.databases`",
+            effect: PRIVILEGE_EFFECT,
           }),
           writes: databaseListSchema().register(docs, {
             description: "A list of the databases in which the user has all privileges",
             limits: "the same as for `reads`; the two lists cannot both be empty",
+            effect: PRIVILEGE_EFFECT,
           }),
         })
         .register(fieldDescriptions, { what: "a map that describes a user", example: USER_EXAMPLE, hidden: true }),
@@ -42,26 +50,4 @@ export const DATABASE_ACCESS_SCHEMA_FIELDS = {
       hidden: true,
     })
     .optional(),
-};
-
-const PRIVILEGE_CHANGE_EFFECT: StackKeyEffect = {
-  effect: "reload",
-  details:
-    "Updating the first database node applies the new privileges to all nodes. Open sessions may keep their old privileges",
-};
-
-/** What changing `database.databases` or `database.users` does to a running cluster. */
-export const DATABASE_ACCESS_CHANGE_EFFECTS: Record<string, StackKeyEffect> = {
-  "database.databases": {
-    effect: "reload",
-    details:
-      "A database that is removed from `database.databases` keeps its data and stays in physical backups, but gets no new dumps",
-  },
-  "database.users.<name>.password": {
-    effect: "reload",
-    details:
-      "The old password stops working immediately; see [how to rotate without failed requests](databases-and-users.md#change-a-users-password). A removed user is locked, and its sessions are closed",
-  },
-  "database.users.<name>.reads": PRIVILEGE_CHANGE_EFFECT,
-  "database.users.<name>.writes": PRIVILEGE_CHANGE_EFFECT,
 };

@@ -2,8 +2,8 @@ import { docs, wholeNumber } from "../../../base/fields.ts";
 import { SERVER_SCRIPTS_DIR, file } from "../../../base/file.ts";
 import { renderSystemdSandbox } from "../../../base/confinement.ts";
 import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store.ts";
-import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor.ts";
-import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
+import { type VendorRepository, buildAptRepositorySchemaFields } from "../vendor.ts";
+import { STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
 
 const PORT = 9200;
 const TRANSPORT_PORT = 9300;
@@ -27,6 +27,7 @@ const ELASTICSEARCH_SETTING_SCHEMAS = {
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000).register(docs, {
     description:
       "Milliseconds after which an unresponsive node is removed from the cluster. A server that does not answer pings is removed after a third of this time, but at least 1 s. Set it higher than the longest garbage collection pause, and than the time to write the cluster state",
+    effect: "restart: Servers restart one at a time, each once the others have a copy of every shard",
   }),
 };
 
@@ -35,14 +36,6 @@ export const elasticsearch: Store<typeof ELASTICSEARCH_SETTING_SCHEMAS> = {
   title: "Elasticsearch",
   settingSchemas: ELASTICSEARCH_SETTING_SCHEMAS,
   flavorNote: "The heap uses at most half of the server's memory",
-  settingChangeEffects: {
-    ...STORE_BACKUP_CHANGE_EFFECTS,
-    ...defineAptRepositoryChangeEffects(ELASTICSEARCH_APT_REPOSITORY),
-    downAfter: {
-      effect: "restart",
-      details: "Servers restart one at a time, each once the others have a copy of every shard",
-    },
-  },
   addressBlockIndex: 2,
   port: PORT,
   peerPorts: [

@@ -2,8 +2,8 @@ import { docs, wholeNumber } from "../../../base/fields.ts";
 import { file } from "../../../base/file.ts";
 import { renderSystemdSandbox } from "../../../base/confinement.ts";
 import { type Store } from "../store.ts";
-import { type VendorRepository, defineAptRepositoryChangeEffects, buildAptRepositorySchemaFields } from "../vendor.ts";
-import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
+import { type VendorRepository, buildAptRepositorySchemaFields } from "../vendor.ts";
+import { STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
 
 const PORT = 27017;
 const CONFIG_DIRECTORY = "/etc/mongodb-ha-cluster";
@@ -23,6 +23,7 @@ const MONGODB_SETTING_SCHEMAS = {
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 10_000).default(10_000).register(docs, {
     description:
       "Milliseconds after which an unresponsive primary is [replaced](mongodb.md#failover), or half this time if only the load balancer cannot reach it",
+    effect: "reload: Updating the first MongoDB server applies the new `downAfter` timeout to the whole replica set",
   }),
 };
 
@@ -41,14 +42,6 @@ export const mongodb: Store<typeof MONGODB_SETTING_SCHEMAS> = {
   title: "MongoDB",
   settingSchemas: MONGODB_SETTING_SCHEMAS,
   flavorNote: "x86-64 processors must support AVX",
-  settingChangeEffects: {
-    ...STORE_BACKUP_CHANGE_EFFECTS,
-    ...defineAptRepositoryChangeEffects(MONGODB_APT_REPOSITORY),
-    downAfter: {
-      effect: "reload",
-      details: "Updating the first MongoDB server applies the new `downAfter` timeout to the whole replica set",
-    },
-  },
   addressBlockIndex: 1,
   port: PORT,
   peerPorts: [{ port: PORT, why: "replication and elections of MongoDB" }],

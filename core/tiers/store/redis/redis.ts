@@ -2,7 +2,7 @@ import { docs, wholeNumber, booleanSchema } from "../../../base/fields.ts";
 import { SERVER_SCRIPTS_DIR, file } from "../../../base/file.ts";
 import { renderSystemdSandbox } from "../../../base/confinement.ts";
 import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store.ts";
-import { STORE_BACKUP_CHANGE_EFFECTS, STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
+import { STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
 import { REDIS_LOGIN_FILTER } from "./loginFilter.ts";
 
 const PORT = 6379;
@@ -15,10 +15,13 @@ const REDIS_SETTING_SCHEMAS = {
   cache: booleanSchema().default(false).register(docs, {
     description:
       "If `true`, Redis evicts the least recently used keys when memory is full, and syncs writes to disk once a second. If `false`, it rejects writes when memory is full, and syncs each write before acknowledging it",
+    effect:
+      "restart: Redis servers restart one at a time. When the primary stops, writes fail for 1 to 2 s, possibly plus the `downAfter` timeout, and clients must reconnect",
   }),
   downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 5000).default(5000).register(docs, {
     description:
       "Milliseconds after which an unresponsive writer is [replaced](redis.md#failover), or half this time if only the load balancer cannot reach it. Set it higher than the duration of your slowest command",
+    effect: "handover: Redis and Sentinel do not restart. The load balancers get a new haproxy.cfg",
   }),
 };
 
@@ -30,18 +33,6 @@ export const redis: Store<typeof REDIS_SETTING_SCHEMAS> = {
   title: "Redis",
   settingSchemas: REDIS_SETTING_SCHEMAS,
   flavorNote: "Data can use half of the server's memory",
-  settingChangeEffects: {
-    ...STORE_BACKUP_CHANGE_EFFECTS,
-    cache: {
-      effect: "restart",
-      details:
-        "Redis servers restart one at a time. When the primary stops, writes fail for 1 to 2 s, possibly plus the `downAfter` timeout, and clients must reconnect",
-    },
-    downAfter: {
-      effect: "handover",
-      details: "Redis and Sentinel do not restart. The load balancers get a new haproxy.cfg",
-    },
-  },
   addressBlockIndex: 0,
   port: PORT,
   peerPorts: [

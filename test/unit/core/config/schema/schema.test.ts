@@ -6,7 +6,6 @@ import { readStackFile } from "../../../../../core/config/readStackFile.ts";
 import { getStackKeyDocs, listSchemaKeys } from "../../../../../core/config/schema/introspect.ts";
 import { stackFileSchema } from "../../../../../core/config/schema/stackFile.ts";
 import { validate } from "../../../../../core/config/validate.ts";
-import { STACK_KEY_EFFECTS } from "../../../../../core/diff/effects.ts";
 
 const DOCS = path.join(import.meta.dirname, "../../../../../docs");
 
@@ -66,7 +65,7 @@ test("the key tables of the stack file reference match the schema", () => {
     .sort((a, b) => b.length - a.length);
   const rows = listSchemaKeys(stackFileSchema).map(({ key, schema }) => {
     const docs = getStackKeyDocs(schema);
-    assert.ok(docs, `${key} has no description. Add .register(docs, { description }) to its schema.`);
+    assert.ok(docs, `${key} has no description. Add .register(docs, { description, effect }) to its schema.`);
     const prefix = longestFirst.find((each) => `${key}.`.startsWith(`${each}.`));
     assert.ok(prefix, `${key} is in no table. Add it to a <!-- keys: … --> marker in ${pages.join(" or ")}.`);
     return { prefix, cells: [`\`${key}\``, docs.description, docs.default, docs.limits] };
@@ -77,8 +76,11 @@ test("the key tables of the stack file reference match the schema", () => {
     );
 });
 
-test("the key table of docs/effects.md matches EFFECTS", () => {
+test("the key table of docs/effects.md matches the schema", () => {
   checkTables("effects.md", ["Key", "Effect", "Notes"], () =>
-    Object.entries(STACK_KEY_EFFECTS).map(([key, { effect, details }]) => [`\`${key}\``, effect, details]),
+    listSchemaKeys(stackFileSchema).map(({ key, schema }) => {
+      const [effect, ...note] = getStackKeyDocs(schema)!.effect.split(": ");
+      return [`\`${key}\``, effect!, note.join(": ")];
+    }),
   );
 });
