@@ -105,10 +105,10 @@ export function patternStringSchema(pattern: RegExp, what: string, example: stri
     .register(fieldDescriptions, { what, example, hidden: true });
 }
 
-export function secret(what: string, example: string) {
+export function secret(what: string) {
   return z
     .union([z.string(), z.instanceof(EncryptedSecret)])
-    .register(fieldDescriptions, { what, example, secret: true });
+    .register(fieldDescriptions, { what, example: "{ secure: … }", secret: true });
 }
 
 export function wholeNumber(noun: string, min: number, max: number, example: number) {
@@ -135,17 +135,40 @@ export function booleanSchema() {
   return z.boolean().register(fieldDescriptions, { what: "a yes/no value", example: "true" });
 }
 
-/** Builds a schema that accepts one value for all datacenters, or a map with one value per datacenter. */
-export function perDatacenterSchema<T extends z.ZodType>(value: T, what: string, example: string) {
-  const either = z.union([value, z.record(z.string(), value)]);
-  // `register` cannot be used here: its type does not resolve for a generic T.
-  fieldDescriptions.add(either, { what: `${what}, or a map with one per datacenter,`, example });
-  return either;
+type MapFlags = Pick<FieldDescription, "hidden" | "mayBeNone">;
+
+/** Builds a schema for a map with fixed keys. */
+export function section<Shape extends z.ZodRawShape>(what: string, example: string, keys: Shape, flags?: MapFlags) {
+  return describeField(z.strictObject(keys), { what, example, ...flags });
 }
 
-export const flavorSchema = () =>
-  perDatacenterSchema(text("a flavor's name", "m1.small"), "a flavor's name", "m1.small");
-export const imageSchema = () => text("the name of an image", "debian-12");
+/** Builds a schema for a map whose keys the user chooses. */
+export function mapOf<T extends z.ZodType>(value: T, what: string, example: string, flags?: MapFlags) {
+  return describeField(z.record(z.string(), value), { what, example, ...flags });
+}
 
-export const IMAGE_EFFECT =
-  "replace: The servers listed in `mayReplace` are recreated from the new image, one at a time. Other deployed servers keep their image, and new servers use the new image";
+export function listOf<T extends z.ZodType>(
+  item: T,
+  plural: string,
+  example = `[${fieldDescriptions.get(item)!.example}]`,
+) {
+  return describeField(z.array(item), { what: `a list of ${plural}`, example });
+}
+
+export function networkList() {
+  return listOf(text("a network", "203.0.113.0/24"), "networks");
+}
+
+/** Builds a schema that accepts one value for all datacenters, or a map with one value per datacenter. */
+export function perDatacenterSchema<T extends z.ZodType>(value: T, what = fieldDescriptions.get(value)!.what) {
+  return describeField(z.union([value, z.record(z.string(), value)]), {
+    what: `${what}, or a map with one per datacenter,`,
+    example: fieldDescriptions.get(value)!.example,
+  });
+}
+
+/** Does what `schema.register` does, whose type does not resolve for a generic schema. */
+export function describeField<T extends z.ZodType>(schema: T, description: FieldDescription): T {
+  fieldDescriptions.add(schema, description);
+  return schema;
+}

@@ -1,5 +1,4 @@
-import { z } from "zod";
-import { docs, fieldDescriptions, type StackKeyDocs, portSchema, text } from "./fields.ts";
+import { docs, portSchema, section, text, type StackKeyDocs } from "./fields.ts";
 
 const JUMP_HOST_EFFECT = "nothing: Only ha-cluster's SSH connection through the jump host changes";
 const LOGIN_EFFECT = "nothing: Only ha-cluster's SSH connection to the host changes";
@@ -7,8 +6,10 @@ const LOGIN_EFFECT = "nothing: Only ha-cluster's SSH connection to the host chan
 const sshUserSchema = () => text("the name of a user with sudo", "ubuntu");
 const sshHostKeySchema = () => text("the public host key, one line", '"ssh-ed25519 AAAA…"');
 
-const jumpHostSchema = z
-  .strictObject({
+const jumpHostSchema = section(
+  "a map that describes the jump host",
+  '{ host: 203.0.113.9, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
+  {
     host: text("the jump host's address or name", "203.0.113.9").register(docs, {
       description: "The address or name of an SSH jump host",
       default: "none",
@@ -27,11 +28,8 @@ const jumpHostSchema = z
       default: "**required** with `jump`",
       effect: JUMP_HOST_EFFECT,
     }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map that describes the jump host",
-    example: '{ host: 203.0.113.9, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
-  });
+  },
+);
 
 /** The parts of the documentation that differ between load balancers and application servers. */
 interface RoleDocs extends Record<"release" | "internal", StackKeyDocs> {

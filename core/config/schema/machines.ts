@@ -1,33 +1,29 @@
-import { z } from "zod";
-import { docs, fieldDescriptions, patternStringSchema, secret, text, booleanSchema } from "../../base/fields.ts";
+import { booleanSchema, docs, listOf, mapOf, patternStringSchema, secret, section, text } from "../../base/fields.ts";
 import { buildExistingHostSchemaFields } from "../../base/host.ts";
 
-const existingLoadBalancerSchema = z
-  .strictObject({
+const existingLoadBalancerSchema = section(
+  "a map that describes the host",
+  '{ hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }',
+  {
     hostname: text("the host's name", "lb1").register(docs, {
       description: "The host name of the load balancer in datacenter `<name>`",
       limits: "letters, digits, dots and hyphens",
       effect: "handover: The load balancer's host name is updated in keepalived.conf",
     }),
-    external: z
-      .strictObject({
-        ipv4: text("the host's own IPv4 address", "203.0.113.11").register(docs, {
-          description: "The host's IPv4 address on the external network",
-          limits: "inside `external.ipv4.cidr`",
-          effect:
-            "handover: The stack file must match the host's external IPv4 address. Stop keepalived and change the address on the host first",
-        }),
-        ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional().register(docs, {
-          description: "The host's IPv6 address, in a /64 that no other host uses",
-          default: "**required** with `external.ipv6`",
-          limits: "inside `external.ipv6.prefix`",
-          effect: "handover: Set the load balancer's own IPv6 address when you enable IPv6 for the cluster",
-        }),
-      })
-      .register(fieldDescriptions, {
-        what: "a map with the host's own external addresses",
-        example: "{ ipv4: 203.0.113.11 }",
+    external: section("a map with the host's own external addresses", "{ ipv4: 203.0.113.11 }", {
+      ipv4: text("the host's own IPv4 address", "203.0.113.11").register(docs, {
+        description: "The host's IPv4 address on the external network",
+        limits: "inside `external.ipv4.cidr`",
+        effect:
+          "handover: The stack file must match the host's external IPv4 address. Stop keepalived and change the address on the host first",
       }),
+      ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional().register(docs, {
+        description: "The host's IPv6 address, in a /64 that no other host uses",
+        default: "**required** with `external.ipv6`",
+        limits: "inside `external.ipv6.prefix`",
+        effect: "handover: Set the load balancer's own IPv6 address when you enable IPv6 for the cluster",
+      }),
+    }),
     ...buildExistingHostSchemaFields("handover", {
       release: {
         description:
@@ -45,18 +41,16 @@ const existingLoadBalancerSchema = z
       },
       defaultAddress: "external.ipv4",
     }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map that describes the host",
-    example:
-      '{ hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }',
-  });
+  },
+);
 
 /**
  * The schema of `machines`: where the servers come from, and how to recognize hosts that ha-cluster did not create.
  */
-export const machinesSchema = z
-  .strictObject({
+export const machinesSchema = section(
+  "a map that selects OpenStack, dedicated hosts or existing hosts",
+  "{ source: openstack }",
+  {
     source: text("the source of the servers (`openstack`, `dedicated` or `existing`)", "existing")
       .default("openstack")
       .register(docs, {
@@ -65,12 +59,11 @@ export const machinesSchema = z
         limits: "`openstack`, `dedicated` or `existing`",
         effect: "refused: Another source of servers requires a new stack",
       }),
-    hostKeys: z
-      .record(
-        z.string(),
-        patternStringSchema(/^SHA256:[A-Za-z0-9+/]{43}$/, "the fingerprint of an SSH host key", "SHA256:…"),
-      )
-      .register(fieldDescriptions, { what: "a map of fingerprints by server ID", example: "{ lb-dc1: SHA256:… }" })
+    hostKeys: mapOf(
+      patternStringSchema(/^SHA256:[A-Za-z0-9+/]{43}$/, "the fingerprint of an SSH host key", "SHA256:…"),
+      "a map of fingerprints by server ID",
+      "{ lb-dc1: SHA256:… }",
+    )
       .optional()
       .register(docs, {
         description:
@@ -80,7 +73,7 @@ export const machinesSchema = z
         effect:
           "replace: A new fingerprint means that the host was reinstalled. Only `ha-cluster replace` configures it again, after checking the other servers",
       }),
-    privateKey: secret("the private SSH key (a secret)", "{ secure: … }").optional().register(docs, {
+    privateKey: secret("the private SSH key (a secret)").optional().register(docs, {
       description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
       default: "**required** with `existing`",
       limits: "no passphrase",
@@ -92,14 +85,10 @@ export const machinesSchema = z
       limits: "`true` needs ifupdown, and `/etc/network/interfaces` must include that folder",
       effect: "handover: ha-cluster starts or stops managing the hosts' own IPv6 addresses",
     }),
-    acceptLostRules: z
-      .array(
-        patternStringSchema(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"),
-      )
-      .register(fieldDescriptions, {
-        what: "a list of digests printed by `ha-cluster preflight`",
-        example: "[rules-3fa9c1d2e4b5]",
-      })
+    acceptLostRules: listOf(
+      patternStringSchema(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"),
+      "digests printed by `ha-cluster preflight`",
+    )
       .default([])
       .register(docs, {
         description:
@@ -108,17 +97,11 @@ export const machinesSchema = z
         effect:
           "nothing: The list of accepted rule losses is read only before ha-cluster first replaces a host's HAProxy and keepalived configuration",
       }),
-    loadBalancers: z
-      .record(z.string(), existingLoadBalancerSchema)
-      .register(fieldDescriptions, {
-        what: "a map with one host per datacenter",
-        example: "{ dc1: { hostname: lb1, … }, dc2: { … }, dc3: { … } }",
-      })
-      .optional(),
-  })
-  .register(fieldDescriptions, {
-    what: "a map that selects OpenStack, dedicated hosts or existing hosts",
-    example: "{ source: openstack }",
-    hidden: true,
-  })
-  .prefault({});
+    loadBalancers: mapOf(
+      existingLoadBalancerSchema,
+      "a map with one host per datacenter",
+      "{ dc1: { hostname: lb1, … }, dc2: { … }, dc3: { … } }",
+    ).optional(),
+  },
+  { hidden: true },
+).prefault({});

@@ -1,8 +1,9 @@
-import { z } from "zod";
-import { docs, fieldDescriptions, portSchema, secret, text } from "../../base/fields.ts";
+import { docs, listOf, mapOf, portSchema, secret, section, text } from "../../base/fields.ts";
 
-export const ownConfigSchema = z
-  .strictObject({
+export const ownConfigSchema = section(
+  "a map with the folder of your own configuration files",
+  "{ folder: load-balancers }",
+  {
     folder: text("the folder with your HAProxy and keepalived files", "load-balancers").register(docs, {
       description:
         "The folder with [your own haproxy.cfg and keepalived.conf](own-config.md), relative to the stack file",
@@ -11,32 +12,20 @@ export const ownConfigSchema = z
       effect:
         "reload: Changed files are applied to one host at a time, without moving the VIPs. Adding or removing `ownConfig` is refused",
     }),
-    secrets: z
-      .record(z.string(), secret("a password or key (a secret)", "{ secure: … }"))
-      .register(fieldDescriptions, {
-        what: "a map of secrets by name",
-        example: "{ stats: { secure: … } }",
-        hidden: true,
-      })
+    secrets: mapOf(secret("a password or key (a secret)"), "a map of secrets by name", "{ stats: { secure: … } }", {
+      hidden: true,
+    })
       .default({})
       .register(docs, {
         description: "The text that replaces `<secret:NAME>` in your files, without quoting or escaping; **secret**",
         limits: "names have letters, digits, hyphens and underscores",
         effect: "reload: While the hosts have different VRRP passwords, each of them holds the VIPs",
       }),
-    ipv6Ports: z
-      .array(portSchema(443))
-      .register(fieldDescriptions, { what: "a list of ports", example: "[80, 443]" })
-      .optional()
-      .register(docs, {
-        description: "A list of the ports that HAProxy opens on the IPv6 VIPs. Give the first port of a port range",
-        default: "every port that is open on the IPv4 VIP",
-        effect: "reload",
-      }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map with the folder of your own configuration files",
-    example: "{ folder: load-balancers }",
-    hidden: true,
-  })
-  .optional();
+    ipv6Ports: listOf(portSchema(443), "ports", "[80, 443]").optional().register(docs, {
+      description: "A list of the ports that HAProxy opens on the IPv6 VIPs. Give the first port of a port range",
+      default: "every port that is open on the IPv4 VIP",
+      effect: "reload",
+    }),
+  },
+  { hidden: true },
+).optional();

@@ -3,9 +3,12 @@ import {
   booleanSchema,
   docs,
   fieldDescriptions,
+  listOf,
+  mapOf,
   multilineStringSchema,
   patternStringSchema,
   portSchema,
+  section,
   text,
 } from "../../base/fields.ts";
 
@@ -26,9 +29,11 @@ const pythonCallableSchema = (example: string) =>
 
 /** The optional keys of an application group that pass from the stack file into the plan under the same name. */
 export const appOptionsSchema = z.object({
-  deployKeys: z
-    .record(z.string(), multilineStringSchema("a public SSH key", "the line of `~/.ssh/id_ed25519.pub`"))
-    .register(fieldDescriptions, { what: "a map of public keys by name", example: "{ ci: ssh-ed25519 AAAA… }" })
+  deployKeys: mapOf(
+    multilineStringSchema("a public SSH key", "the line of `~/.ssh/id_ed25519.pub`"),
+    "a map of public keys by name",
+    "{ ci: ssh-ed25519 AAAA… }",
+  )
     .optional()
     .register(docs, {
       description:
@@ -37,9 +42,7 @@ export const appOptionsSchema = z.object({
       effect:
         "reload: Servers keep their running release; only the sample application is replaced, by a placeholder. Removing a key closes the open connections of all deploy keys",
     }),
-  exclude: z
-    .array(text("a pattern in the syntax of .gitignore", ".env"))
-    .register(fieldDescriptions, { what: "a list of patterns", example: '[.env, /tests, "*.log"]' })
+  exclude: listOf(text("a pattern in the syntax of .gitignore", ".env"), "patterns", '[.env, /tests, "*.log"]')
     .optional()
     .register(docs, {
       description:
@@ -47,9 +50,7 @@ export const appOptionsSchema = z.object({
       limits: "the release must be a folder",
       effect: "restart: If the list of files changes, they are rolled out as a new release",
     }),
-  include: z
-    .array(text("a pattern in the syntax of .gitignore", "/dist"))
-    .register(fieldDescriptions, { what: "a list of patterns", example: "[/vendor, /public/build]" })
+  include: listOf(text("a pattern in the syntax of .gitignore", "/dist"), "patterns", "[/vendor, /public/build]")
     .optional()
     .register(docs, {
       description:
@@ -57,10 +58,12 @@ export const appOptionsSchema = z.object({
       limits: "the release must be a folder; `exclude` takes precedence",
       effect: "nothing: The change applies to the next release",
     }),
-  packages: z
-    // apt-get would read a trailing hyphen as a request to remove the package.
-    .array(patternStringSchema(/^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/, "the name of a Debian package", "php-gd"))
-    .register(fieldDescriptions, { what: "a list of Debian packages", example: "[php-gd, php-intl]" })
+  // apt-get would read a trailing hyphen as a request to remove the package.
+  packages: listOf(
+    patternStringSchema(/^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/, "the name of a Debian package", "php-gd"),
+    "Debian packages",
+    "[php-gd, php-intl]",
+  )
     .optional()
     .register(docs, {
       description: "A list of additional Debian packages to install, such as PHP extensions",
@@ -122,9 +125,7 @@ export const appOptionsSchema = z.object({
     limits: "one line; not for PHP; needs `release`",
     effect: STARTUP_EFFECT,
   }),
-  writable: z
-    .array(text("the path of a folder in the release", "tmp"))
-    .register(fieldDescriptions, { what: "a list of folders", example: "[tmp, log]" })
+  writable: listOf(text("the path of a folder in the release", "tmp"), "folders", "[tmp, log]")
     .optional()
     .register(docs, {
       description:
@@ -133,25 +134,23 @@ export const appOptionsSchema = z.object({
       effect:
         "reload: Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release. Only an image or a PHP application restarts, one server at a time",
     }),
-  disposable: z
-    .array(text("the path of a folder in the release", "storage/app"))
-    .register(fieldDescriptions, { what: "a list of folders", example: "[storage/app]" })
-    .optional()
-    .register(docs, {
-      description:
-        "A list of folders [whose files may be lost](runtimes.md#uploads). They need not be shared, start afresh in each release, and are deleted without asking",
-      limits: "not inside a `shared` folder",
-      effect:
-        "reload: Nothing restarts. The next release starts without the files in an added folder, and pruning deletes them",
-    }),
+  disposable: listOf(text("the path of a folder in the release", "storage/app"), "folders").optional().register(docs, {
+    description:
+      "A list of folders [whose files may be lost](runtimes.md#uploads). They need not be shared, start afresh in each release, and are deleted without asking",
+    limits: "not inside a `shared` folder",
+    effect:
+      "reload: Nothing restarts. The next release starts without the files in an added folder, and pruning deletes them",
+  }),
   rotateLogs: booleanSchema().optional().register(docs, {
     description: "Set `false` to stop [rotating the logs](runtimes.md#writable-folders) in `writable` folders",
     default: "`true`",
     effect: "reload: Nothing restarts",
   }),
-  static: z
-    .record(z.string(), text("the path of a folder in the release", "static"))
-    .register(fieldDescriptions, { what: "a map of folders by URL path", example: "{ /static: static }" })
+  static: mapOf(
+    text("the path of a folder in the release", "static"),
+    "a map of folders by URL path",
+    "{ /static: static }",
+  )
     .optional()
     .register(docs, {
       description:
@@ -159,77 +158,61 @@ export const appOptionsSchema = z.object({
       limits: "not for PHP, where Apache serves static files",
       effect: STARTUP_EFFECT,
     }),
-  assets: z
-    .array(text("the path of a folder in the release", "public/build"))
-    .register(fieldDescriptions, { what: "a list of folders", example: "[public/build]" })
-    .optional()
-    .register(docs, {
-      description: "A list of folders whose files [stay available across releases](deploy.md#assets-during-a-rollout)",
-      default: "the folders in `static`",
-      limits: "not inside a `shared` or `writable` folder",
-      effect:
-        "reload: Nothing restarts. The change applies fully from the next release. Only an image restarts, one server at a time",
-    }),
+  assets: listOf(text("the path of a folder in the release", "public/build"), "folders").optional().register(docs, {
+    description: "A list of folders whose files [stay available across releases](deploy.md#assets-during-a-rollout)",
+    default: "the folders in `static`",
+    limits: "not inside a `shared` or `writable` folder",
+    effect:
+      "reload: Nothing restarts. The change applies fully from the next release. Only an image restarts, one server at a time",
+  }),
   documentRoot: text("the path of a folder in the release", "public_html").optional().register(docs, {
     description: "The folder that the web server serves, or `.` for the whole release",
     default: "[detected](php.md#document-root) for PHP; `.` for a static site",
     limits: "PHP and static sites only",
     effect: STARTUP_EFFECT,
   }),
-  smtp: z
-    .strictObject({
-      host: patternStringSchema(
-        /^([\w.-]+|[\da-f]*:[\da-f]*:[\da-f:]*)$/,
-        "a host name or IP address without a port",
-        "smtp.example.com",
-      ).register(docs, {
-        description: "The SMTP relay for [PHP's `mail()`](php.md#send-mail)",
-        limits: "PHP only",
-        effect:
-          "restart: Adding or removing `smtp` drains and restarts the applications one at a time. Changing the host restarts nothing",
-      }),
-      port: portSchema(587).optional().register(docs, {
-        description: "The relay's port. Port 465 uses TLS from the start, and the others use STARTTLS",
-        default: "`587`",
-        effect: SMTP_EFFECT,
-      }),
-      from: patternStringSchema(/^[\w.+=-]+@[\w.-]+$/, "a mail address", "shop@example.com").register(docs, {
-        description: "The sender's address, unless the application sets one",
-        effect: SMTP_EFFECT,
-      }),
-      user: text("a user name", "shop").optional().register(docs, {
-        description: "The login at the relay",
-        default: "none: no authentication",
-        limits: "needs TLS, and `SMTP_PASSWORD` in the group's `secrets`",
-        effect: SMTP_EFFECT,
-      }),
-      tls: booleanSchema()
-        .optional()
-        .register(docs, { description: "Set `false` for a relay without TLS", default: "`true`", effect: SMTP_EFFECT }),
-    })
-    .register(fieldDescriptions, {
-      what: "a map that describes the relay",
-      example: "{ host: smtp.example.com, from: shop@example.com }",
-    })
-    .optional(),
-  registry: z
-    .strictObject({
-      host: patternStringSchema(/^[a-z0-9.-]+(:\d+)?$/, "a host name, optionally with a port", "ghcr.io").register(
-        docs,
-        {
-          description: "The [registry](containers.md#log-in-to-a-registry) that the login is for",
-          limits: "containers only",
-          effect: REGISTRY_EFFECT,
-        },
-      ),
-      user: patternStringSchema(/^[\w.@$+|=-]+$/, "a user name", "acme").register(docs, {
-        description: "The login at the registry",
-        limits: "needs `REGISTRY_PASSWORD` in the group's `secrets`",
-        effect: REGISTRY_EFFECT,
-      }),
-    })
-    .register(fieldDescriptions, { what: "a map that describes the login", example: "{ host: ghcr.io, user: acme }" })
-    .optional(),
+  smtp: section("a map that describes the relay", "{ host: smtp.example.com, from: shop@example.com }", {
+    host: patternStringSchema(
+      /^([\w.-]+|[\da-f]*:[\da-f]*:[\da-f:]*)$/,
+      "a host name or IP address without a port",
+      "smtp.example.com",
+    ).register(docs, {
+      description: "The SMTP relay for [PHP's `mail()`](php.md#send-mail)",
+      limits: "PHP only",
+      effect:
+        "restart: Adding or removing `smtp` drains and restarts the applications one at a time. Changing the host restarts nothing",
+    }),
+    port: portSchema(587).optional().register(docs, {
+      description: "The relay's port. Port 465 uses TLS from the start, and the others use STARTTLS",
+      default: "`587`",
+      effect: SMTP_EFFECT,
+    }),
+    from: patternStringSchema(/^[\w.+=-]+@[\w.-]+$/, "a mail address", "shop@example.com").register(docs, {
+      description: "The sender's address, unless the application sets one",
+      effect: SMTP_EFFECT,
+    }),
+    user: text("a user name", "shop").optional().register(docs, {
+      description: "The login at the relay",
+      default: "none: no authentication",
+      limits: "needs TLS, and `SMTP_PASSWORD` in the group's `secrets`",
+      effect: SMTP_EFFECT,
+    }),
+    tls: booleanSchema()
+      .optional()
+      .register(docs, { description: "Set `false` for a relay without TLS", default: "`true`", effect: SMTP_EFFECT }),
+  }).optional(),
+  registry: section("a map that describes the login", "{ host: ghcr.io, user: acme }", {
+    host: patternStringSchema(/^[a-z0-9.-]+(:\d+)?$/, "a host name, optionally with a port", "ghcr.io").register(docs, {
+      description: "The [registry](containers.md#log-in-to-a-registry) that the login is for",
+      limits: "containers only",
+      effect: REGISTRY_EFFECT,
+    }),
+    user: patternStringSchema(/^[\w.@$+|=-]+$/, "a user name", "acme").register(docs, {
+      description: "The login at the registry",
+      limits: "needs `REGISTRY_PASSWORD` in the group's `secrets`",
+      effect: REGISTRY_EFFECT,
+    }),
+  }).optional(),
   database: text("the name of a database, or `none`", "blog").optional().register(docs, {
     description:
       "The group's [own database](databases-and-users.md#give-a-group-its-own-database), which is created with an account that can use no other. `none` gives the group no account",
@@ -244,38 +227,30 @@ export const appOptionsSchema = z.object({
     limits: "not with `hosts` or `readsPasswordFile`",
     effect: STARTUP_EFFECT,
   }),
-  phpSettings: z
-    .record(
-      z.string(),
-      z
-        .union([z.string(), z.number(), z.boolean()])
-        .register(fieldDescriptions, { what: "the value of a php.ini directive", example: "256M" }),
-    )
-    .register(fieldDescriptions, { what: "a map of php.ini directives", example: "{ memory_limit: 256M }" })
+  phpSettings: mapOf(
+    z
+      .union([z.string(), z.number(), z.boolean()])
+      .register(fieldDescriptions, { what: "the value of a php.ini directive", example: "256M" }),
+    "a map of php.ini directives",
+    "{ memory_limit: 256M }",
+  )
     .optional()
     .register(docs, { description: "A [php.ini directive](php.md)", limits: "PHP only", effect: STARTUP_EFFECT }),
-  jobs: z
-    .record(
-      z.string(),
-      z
-        .strictObject({
-          schedule: text("a cron schedule", '"*/5 * * * *"').register(docs, {
-            description: "When the [scheduled job](jobs.md) runs, in cron syntax and UTC",
-            effect: JOB_EFFECT,
-          }),
-          command: text("a command", "php artisan schedule:run").register(docs, {
-            description: "The job's shell command, which runs on one server of the group",
-            limits: "one line; needs `release`",
-            effect: JOB_EFFECT,
-          }),
-        })
-        .register(fieldDescriptions, { what: "a job", example: '{ schedule: "@daily", command: bin/cleanup }' }),
-    )
-    .register(fieldDescriptions, {
-      what: "a map of scheduled jobs by name",
-      example: '{ cleanup: { schedule: "@daily", command: bin/cleanup } }',
-    })
-    .optional(),
+  jobs: mapOf(
+    section("a job", '{ schedule: "@daily", command: bin/cleanup }', {
+      schedule: text("a cron schedule", '"*/5 * * * *"').register(docs, {
+        description: "When the [scheduled job](jobs.md) runs, in cron syntax and UTC",
+        effect: JOB_EFFECT,
+      }),
+      command: text("a command", "php artisan schedule:run").register(docs, {
+        description: "The job's shell command, which runs on one server of the group",
+        limits: "one line; needs `release`",
+        effect: JOB_EFFECT,
+      }),
+    }),
+    "a map of scheduled jobs by name",
+    '{ cleanup: { schedule: "@daily", command: bin/cleanup } }',
+  ).optional(),
 });
 
 export type AppOptions = z.infer<typeof appOptionsSchema>;

@@ -1,14 +1,13 @@
-import { z } from "zod";
 import {
+  booleanSchema,
   docs,
-  fieldDescriptions,
   multilineStringSchema,
   patternStringSchema,
   portSchema,
   secret,
+  section,
   text,
   wholeNumber,
-  booleanSchema,
 } from "../../base/fields.ts";
 
 const DESTINATION_EFFECT =
@@ -17,8 +16,10 @@ const LOCATION_EFFECT = `${DESTINATION_EFFECT}. Existing backups are not moved`;
 
 export const DEFAULT_KEEP_DAYS = 30;
 
-const s3Schema = z
-  .strictObject({
+const s3Schema = section(
+  "a map that describes an S3 bucket",
+  "{ endpoint: https://s3.example.com, bucket: acme-backups, … }",
+  {
     endpoint: patternStringSchema(
       /^https?:\/\/[a-zA-Z\d][a-zA-Z\d.-]*(:\d{1,5})?\/?$/,
       "an HTTP or HTTPS URL without a path",
@@ -47,7 +48,7 @@ const s3Schema = z
       description: "The ID of the access key",
       effect: DESTINATION_EFFECT,
     }),
-    secretAccessKey: secret("the secret access key, as a secret,", "{ secure: … }").register(docs, {
+    secretAccessKey: secret("the secret access key, as a secret,").register(docs, {
       description: "The secret access key; **secret**",
       effect: DESTINATION_EFFECT,
     }),
@@ -58,15 +59,14 @@ const s3Schema = z
         default: "Debian's public CAs",
         effect: DESTINATION_EFFECT,
       }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map that describes an S3 bucket",
-    example: "{ endpoint: https://s3.example.com, bucket: acme-backups, … }",
-    hidden: true,
-  });
+  },
+  { hidden: true },
+);
 
-export const backupSchema = z
-  .strictObject({
+export const backupSchema = section(
+  "a map that describes the backup destination, or `none`,",
+  "{ host: backup.example.com, user: acme, path: /srv/backups/acme, … }",
+  {
     host: text("the name or IPv4 address of the backup host", "backup.example.com").optional().register(docs, {
       description: "The backup host, which the servers reach over SSH",
       default: "none: `path` is in the bucket `s3`, or is a [mounted folder](backups.md#back-up-to-a-mounted-folder)",
@@ -76,20 +76,18 @@ export const backupSchema = z
     port: portSchema(22)
       .default(22)
       .register(docs, { description: "The SSH port of the backup host", effect: DESTINATION_EFFECT }),
-    user: text("the name of a user on the backup host", "acme")
-      .optional()
-      .register(docs, {
-        description: "The SSH user on the backup host",
-        default: "**required** with `host`",
-        effect: DESTINATION_EFFECT,
-      }),
+    user: text("the name of a user on the backup host", "acme").optional().register(docs, {
+      description: "The SSH user on the backup host",
+      default: "**required** with `host`",
+      effect: DESTINATION_EFFECT,
+    }),
     hostKey: text("the backup host's public key", "ssh-ed25519 AAAA…").optional().register(docs, {
       description: "The public key of the backup host",
       default: "**required** with `host`",
       limits: "one line, as in `ssh_host_ed25519_key.pub`",
       effect: DESTINATION_EFFECT,
     }),
-    privateKey: secret("the private key for the backup host, as a secret,", "{ secure: … }").optional().register(docs, {
+    privateKey: secret("the private key for the backup host, as a secret,").optional().register(docs, {
       description: "The private SSH key that logs in to the backup host; **secret**",
       default: "**required** with `host`",
       limits: "no passphrase",
@@ -101,7 +99,7 @@ export const backupSchema = z
       limits: "letters, digits and `_ . / -`",
       effect: "reload: A restic repository is created if the new backup path has none. Existing backups are not moved",
     }),
-    password: secret("the password that encrypts backups, as a secret,", "{ secure: … }").register(docs, {
+    password: secret("the password that encrypts backups, as a secret,").register(docs, {
       description: "The password that encrypts the repository; **secret**",
       limits: "one line of at least 20 characters",
       effect:
@@ -146,11 +144,6 @@ export const backupSchema = z
       effect:
         "restart: Changing `logDays` from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. If `logDays` is lowered, the next backup permanently deletes the older transaction logs",
     }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map that describes the backup destination, or `none`,",
-    mayBeNone: true,
-    example: "{ host: backup.example.com, user: acme, path: /srv/backups/acme, … }",
-    hidden: true,
-  })
-  .optional();
+  },
+  { mayBeNone: true, hidden: true },
+).optional();

@@ -1,17 +1,16 @@
 import { z } from "zod";
-import { docs, fieldDescriptions, type FieldValidationError } from "../../base/fields.ts";
+import { docs, fieldDescriptions, mapOf, type FieldValidationError } from "../../base/fields.ts";
 
 /** The value of `database.settings`: options of the database server, by the names in the vendor's manual. */
 export type ServerSettings = Record<string, string | number | boolean>;
 
-export const serverSettingsSchema = z
-  .record(
-    z.string(),
-    z
-      .union([z.string(), z.number(), z.boolean()])
-      .register(fieldDescriptions, { what: "the value of a database setting", example: "500" }),
-  )
-  .register(fieldDescriptions, { what: "a map of database settings", example: "{ max_connections: 500 }" })
+export const serverSettingsSchema = mapOf(
+  z
+    .union([z.string(), z.number(), z.boolean()])
+    .register(fieldDescriptions, { what: "the value of a database setting", example: "500" }),
+  "a map of database settings",
+  "{ max_connections: 500 }",
+)
   .optional()
   .register(docs, {
     description: "A [setting of the database server](database-settings.md), such as `max_connections`",

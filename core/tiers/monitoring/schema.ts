@@ -3,9 +3,11 @@ import {
   booleanSchema,
   docs,
   fieldDescriptions,
+  listOf,
   patternStringSchema,
   portSchema,
   secret,
+  section,
   text,
 } from "../../base/fields.ts";
 import { RECEIVER_NAMES } from "./receivers.ts";
@@ -17,15 +19,14 @@ const RECEIVER_EFFECT =
 const addressSchema = (example: string) =>
   patternStringSchema(/^[\w+'=-]+(\.[\w+'=-]+)*@[a-z\d-]+(\.[a-z\d-]+)*$/i, "an email address", example);
 
-const emailSchema = z
-  .strictObject({
-    to: z
-      .array(addressSchema("ops@acme.example"))
-      .register(fieldDescriptions, { what: "a list of email addresses", example: "[ops@acme.example]" })
-      .register(docs, {
-        description: "A list of the addresses that receive [alerts](monitor.md#turn-on-alerts)",
-        effect: RECEIVER_EFFECT,
-      }),
+const emailSchema = section(
+  "a map of email settings",
+  "{ to: [ops@acme.example], from: cluster@acme.example, host: smtp.acme.example }",
+  {
+    to: listOf(addressSchema("ops@acme.example"), "email addresses").register(docs, {
+      description: "A list of the addresses that receive [alerts](monitor.md#turn-on-alerts)",
+      effect: RECEIVER_EFFECT,
+    }),
     from: addressSchema("cluster@acme.example").register(docs, {
       description: "The sender's address",
       effect: RECEIVER_EFFECT,
@@ -48,24 +49,21 @@ const emailSchema = z
     user: text("the SMTP user", "acme")
       .optional()
       .register(docs, { description: "The SMTP user", default: "no login", effect: RECEIVER_EFFECT }),
-    password: secret("the SMTP password, as a secret,", "{ secure: … }")
-      .optional()
-      .register(docs, {
-        description: "The SMTP password; **secret**",
-        default: "**required** with `user`",
-        effect: RECEIVER_EFFECT,
-      }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map of email settings",
-    example: "{ to: [ops@acme.example], from: cluster@acme.example, host: smtp.acme.example }",
-    hidden: true,
-  });
+    password: secret("the SMTP password, as a secret,").optional().register(docs, {
+      description: "The SMTP password; **secret**",
+      default: "**required** with `user`",
+      effect: RECEIVER_EFFECT,
+    }),
+  },
+  { hidden: true },
+);
 
-const secretSchema = (what: string) => secret(`${what}, as a secret,`, "{ secure: … }");
+const secretSchema = (what: string) => secret(`${what}, as a secret,`);
 
-const telegramSchema = z
-  .strictObject({
+const telegramSchema = section(
+  "a map of Telegram settings",
+  "{ token: { secure: … }, chatId: -1001234567890 }",
+  {
     token: secretSchema("the bot's token").register(docs, {
       description: "The token of a Telegram bot; **secret**",
       effect: RECEIVER_EFFECT,
@@ -74,15 +72,14 @@ const telegramSchema = z
       .number()
       .register(fieldDescriptions, { what: "the numeric ID of a Telegram chat", example: "-1001234567890" })
       .register(docs, { description: "The numeric ID of the chat that the bot writes to", effect: RECEIVER_EFFECT }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map of Telegram settings",
-    example: "{ token: { secure: … }, chatId: -1001234567890 }",
-    hidden: true,
-  });
+  },
+  { hidden: true },
+);
 
-const pushoverSchema = z
-  .strictObject({
+const pushoverSchema = section(
+  "a map of Pushover settings",
+  "{ token: { secure: … }, userKey: { secure: … } }",
+  {
     token: secretSchema("the application's token").register(docs, {
       description: "The API token of a Pushover application; **secret**",
       effect: RECEIVER_EFFECT,
@@ -91,22 +88,19 @@ const pushoverSchema = z
       description: "The key of the Pushover user or group; **secret**",
       effect: RECEIVER_EFFECT,
     }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map of Pushover settings",
-    example: "{ token: { secure: … }, userKey: { secure: … } }",
-    hidden: true,
-  });
+  },
+  { hidden: true },
+);
 
-const alertsSchema = z
-  .strictObject({
+const alertsSchema = section(
+  "a map of alert receivers, or `none`,",
+  "{ webhook: { secure: … } }",
+  {
     email: emailSchema.optional(),
-    webhook: secretSchema("the webhook's URL")
-      .optional()
-      .register(docs, {
-        description: "A URL that receives alerts in Alertmanager's JSON format; **secret**",
-        effect: RECEIVER_EFFECT,
-      }),
+    webhook: secretSchema("the webhook's URL").optional().register(docs, {
+      description: "A URL that receives alerts in Alertmanager's JSON format; **secret**",
+      effect: RECEIVER_EFFECT,
+    }),
     slack: secretSchema("the webhook's URL")
       .optional()
       .register(docs, { description: "The URL of a Slack incoming webhook; **secret**", effect: RECEIVER_EFFECT }),
@@ -119,16 +113,16 @@ const alertsSchema = z
       effect: RECEIVER_EFFECT,
     }),
     telegram: telegramSchema.optional(),
-    pagerduty: secretSchema("the integration key")
-      .optional()
-      .register(docs, {
-        description: "The integration key for PagerDuty's Events API v2; **secret**",
-        effect: RECEIVER_EFFECT,
-      }),
+    pagerduty: secretSchema("the integration key").optional().register(docs, {
+      description: "The integration key for PagerDuty's Events API v2; **secret**",
+      effect: RECEIVER_EFFECT,
+    }),
     pushover: pushoverSchema.optional(),
-    criticalOnly: z
-      .array(z.enum(RECEIVER_NAMES).register(fieldDescriptions, { what: "a receiver", example: "pagerduty" }))
-      .register(fieldDescriptions, { what: "a list of receivers", example: "[pagerduty]" })
+    criticalOnly: listOf(
+      z.enum(RECEIVER_NAMES).register(fieldDescriptions, { what: "a receiver", example: "pagerduty" }),
+      "receivers",
+      "[pagerduty]",
+    )
       .optional()
       .register(docs, {
         description: "A list of the receivers that get no warnings, such as `[pagerduty]`",
@@ -138,13 +132,9 @@ const alertsSchema = z
       description: "A URL that is called every two minutes while alerts can be delivered; **secret**",
       effect: RECEIVER_EFFECT,
     }),
-  })
-  .register(fieldDescriptions, {
-    what: "a map of alert receivers, or `none`,",
-    mayBeNone: true,
-    example: "{ webhook: { secure: … } }",
-    hidden: true,
-  });
+  },
+  { mayBeNone: true, hidden: true },
+);
 
 export const MONITORING_SCHEMA_FIELDS = {
   exposeServers: booleanSchema().default(false).register(docs, {

@@ -1,11 +1,16 @@
 import { z } from "zod";
 import {
   booleanSchema,
+  describeField,
   docs,
   fieldDescriptions,
+  listOf,
+  mapOf,
   multilineStringSchema,
+  networkList,
   patternStringSchema,
   secret,
+  section,
   text,
   wholeNumber,
 } from "../../../base/fields.ts";
@@ -15,61 +20,43 @@ const PROTOCOL_EFFECT =
 
 /* The keys that select HAProxy features; see docs/load-balancing.md. */
 
-function listOf<T extends z.ZodType>(item: T, what: string, example: string) {
-  const list = z.array(item);
-  fieldDescriptions.add(list, { what: `a list of ${what}`, example: `[${example}]` });
-  return list.optional();
-}
-
 function oneOf<const T extends string>(...values: [T, ...T[]]) {
-  const choice = z.enum(values);
-  fieldDescriptions.add(choice, { what: `one of ${values.join(", ")}`, example: values[0] });
-  return choice.optional();
+  return describeField(z.enum(values), { what: `one of ${values.join(", ")}`, example: values[0] }).optional();
 }
 
-const networkList = () => listOf(text("a network", "203.0.113.0/24"), "networks", "203.0.113.0/24");
-const lineList = (example: string) => listOf(text("a line of haproxy.cfg", example), "haproxy.cfg lines", example);
+const lineList = (example: string) => listOf(text("a line of haproxy.cfg", example), "haproxy.cfg lines").optional();
 const hostName = () => patternStringSchema(/^\w[\w-]*(\.[\w-]+)*$/, "a host name", "www.example.com");
 const urlPath = (example: string) => patternStringSchema(/^\/[\w.~/-]*$/, "a URL path", example);
 
 const passwordsByUser = () =>
-  z.record(z.string(), secret("a password", "{ secure: … }")).register(fieldDescriptions, {
-    what: "a map of passwords by user",
-    example: "{ ann: { secure: … } }",
-    hidden: true,
-  });
+  mapOf(secret("a password"), "a map of passwords by user", "{ ann: { secure: … } }", { hidden: true });
 
 const headerChanges = (direction: "request" | "response") =>
-  z
-    .strictObject({
-      set: z
-        .record(z.string(), text("a header value", "production"))
-        .register(fieldDescriptions, { what: "a map of header values by name", example: "{ X-Stage: production }" })
-        .optional()
-        .register(docs, {
-          description: `The value of a ${direction} header to add or replace, as literal text`,
-          effect: "handover",
-        }),
-      remove: listOf(text("a header name", "X-Debug"), "header names", "X-Debug").register(docs, {
+  section("a map with `set` or `remove`", "{ remove: [X-Debug] }", {
+    set: mapOf(text("a header value", "production"), "a map of header values by name", "{ X-Stage: production }")
+      .optional()
+      .register(docs, {
+        description: `The value of a ${direction} header to add or replace, as literal text`,
+        effect: "handover",
+      }),
+    remove: listOf(text("a header name", "X-Debug"), "header names")
+      .optional()
+      .register(docs, {
         description: `A list of the ${direction} headers to remove`,
         effect: "handover",
       }),
-    })
-    .register(fieldDescriptions, { what: "a map with `set` or `remove`", example: "{ remove: [X-Debug] }" })
-    .optional();
+  }).optional();
 
-const redirect = z
-  .strictObject({
-    host: hostName().optional(),
-    path: urlPath("/old").optional(),
-    location: text("a URL", "https://www.example.com/new").optional(),
-    prefix: text("the start of a URL", "https://www.example.com").optional(),
-    code: z
-      .literal([301, 302, 303, 307, 308])
-      .register(fieldDescriptions, { what: "301, 302, 303, 307 or 308", example: "301" })
-      .optional(),
-  })
-  .register(fieldDescriptions, { what: "a redirect", example: "{ path: /old, location: /new }" });
+const redirect = section("a redirect", "{ path: /old, location: /new }", {
+  host: hostName().optional(),
+  path: urlPath("/old").optional(),
+  location: text("a URL", "https://www.example.com/new").optional(),
+  prefix: text("the start of a URL", "https://www.example.com").optional(),
+  code: z
+    .literal([301, 302, 303, 307, 308])
+    .register(fieldDescriptions, { what: "301, 302, 303, 307 or 308", example: "301" })
+    .optional(),
+});
 
 const UNMANAGED_ONLY = "only for a group with `addresses`";
 
@@ -82,9 +69,7 @@ export const backendOptionsSchema = z.object({
     limits: "`roundrobin`, `leastconn`, `source`, `first` or, for HTTP, `uri`",
     effect: "handover: Clients may move to another server",
   }),
-  weights: z
-    .record(z.string(), wholeNumber("a weight", 1, 256, 2))
-    .register(fieldDescriptions, { what: "a map of weights by server or datacenter", example: "{ dc1: 2 }" })
+  weights: mapOf(wholeNumber("a weight", 1, 256, 2), "a map of weights by server or datacenter", "{ dc1: 2 }")
     .optional()
     .register(docs, {
       description:
@@ -93,7 +78,7 @@ export const backendOptionsSchema = z.object({
       limits: "1 to 256",
       effect: "handover: With `balance: source`, some clients move to another server",
     }),
-  backupServers: listOf(text("a server or datacenter", "dc3"), "servers or datacenters", "dc3").register(docs, {
+  backupServers: listOf(text("a server or datacenter", "dc3"), "servers or datacenters").optional().register(docs, {
     description: "A list of the servers or datacenters that receive traffic only while all other servers are down",
     effect: "handover",
   }),
@@ -111,23 +96,19 @@ export const backendOptionsSchema = z.object({
     limits: "`never`, `safe`, `aggressive` or `always`",
     effect: "handover",
   }),
-  serverTls: z
-    .strictObject({
-      host: hostName().register(docs, {
-        description:
-          "Encrypts connections to the servers. This name is sent with SNI, and must be in their certificates",
-        default: "none: no TLS",
-        limits: UNMANAGED_ONLY,
-        effect: PROTOCOL_EFFECT,
-      }),
-      ca: multilineStringSchema("a CA certificate", "the certificate in PEM format").optional().register(docs, {
-        description: "The CA certificates (PEM) that the servers' certificates are verified against",
-        default: "the load balancer's `ca-certificates` package",
-        effect: "handover",
-      }),
-    })
-    .register(fieldDescriptions, { what: "a map with `host` and `ca`", example: "{ host: app.example.com }" })
-    .optional(),
+  serverTls: section("a map with `host` and `ca`", "{ host: app.example.com }", {
+    host: hostName().register(docs, {
+      description: "Encrypts connections to the servers. This name is sent with SNI, and must be in their certificates",
+      default: "none: no TLS",
+      limits: UNMANAGED_ONLY,
+      effect: PROTOCOL_EFFECT,
+    }),
+    ca: multilineStringSchema("a CA certificate", "the certificate in PEM format").optional().register(docs, {
+      description: "The CA certificates (PEM) that the servers' certificates are verified against",
+      default: "the load balancer's `ca-certificates` package",
+      effect: "handover",
+    }),
+  }).optional(),
   sendProxy: oneOf("v1", "v2").register(docs, {
     description: "The PROXY protocol version that reports the client's address to the servers",
     limits: `\`v1\` or \`v2\`; ${UNMANAGED_ONLY}`,
@@ -152,7 +133,7 @@ export const backendOptionsSchema = z.object({
       limits: "needs `https`",
       effect: "handover: Browsers remember the old value until it expires. To revoke it, set `max-age=0`",
     }),
-  redirects: listOf(redirect, "redirects", "{ path: /old, location: /new }").register(docs, {
+  redirects: listOf(redirect, "redirects", "[{ path: /old, location: /new }]").optional().register(docs, {
     description: "A list of [redirects](load-balancing.md#redirects). The first match applies",
     effect: "handover",
   }),
@@ -161,9 +142,11 @@ export const backendOptionsSchema = z.object({
     default: "`false`",
     effect: "handover",
   }),
-  errorPages: z
-    .record(z.string(), multilineStringSchema("an HTML page", "the page's HTML"))
-    .register(fieldDescriptions, { what: "a map of HTML pages by status", example: '{ "503": <h1>Sorry</h1> }' })
+  errorPages: mapOf(
+    multilineStringSchema("an HTML page", "the page's HTML"),
+    "a map of HTML pages by status",
+    '{ "503": <h1>Sorry</h1> }',
+  )
     .optional()
     .register(docs, {
       description:
@@ -176,17 +159,17 @@ export const backendOptionsSchema = z.object({
     default: "`false`",
     effect: "handover",
   }),
-  maintenanceAllow: networkList().register(docs, {
+  maintenanceAllow: networkList().optional().register(docs, {
     description: "A list of the networks that still reach the application during `maintenance`",
     effect: "handover",
   }),
-  allow: networkList().register(docs, {
+  allow: networkList().optional().register(docs, {
     description:
       "A list of the only IPv4 and IPv6 networks that [may use the service](load-balancing.md#access-control)",
     default: "all clients",
     effect: "handover",
   }),
-  deny: networkList().register(docs, {
+  deny: networkList().optional().register(docs, {
     description: "A list of the networks that are refused, even if in `allow`",
     effect: "handover: Open TCP connections and WebSockets of a denied client continue for up to ten minutes",
   }),
@@ -195,109 +178,89 @@ export const backendOptionsSchema = z.object({
     limits: "a secret",
     effect: "handover",
   }),
-  rateLimit: z
-    .strictObject({
-      requests: wholeNumber("a number of requests", 1, 1_000_000, 100).register(docs, {
-        description: "The HTTP requests or TCP connections that one client may make in `period`",
-        default: "no limit",
-        effect: "handover",
-      }),
-      period: wholeNumber("a number of seconds", 1, 3600, 10)
-        .default(10)
-        .register(docs, {
-          description: "The length of the rate limit's sliding window, in seconds",
-          effect: "handover",
-        }),
-    })
-    .register(fieldDescriptions, { what: "a map with `requests` and `period`", example: "{ requests: 100 }" })
-    .optional(),
-  stats: z
-    .strictObject({
-      path: urlPath("/haproxy-stats")
-        .default("/haproxy-stats")
-        .register(docs, { description: "The path of HAProxy's read-only statistics page", effect: "handover" }),
-      users: passwordsByUser().register(docs, {
-        description: "The password of a user who may see the statistics page",
-        default: "none: no statistics page",
-        limits: "a secret",
-        effect: "handover",
-      }),
-    })
-    .register(fieldDescriptions, {
-      what: "a map with `path` and `users`",
-      example: "{ users: { ann: { secure: … } } }",
-    })
-    .optional(),
-  extraLines: z
-    .strictObject({
-      backend: lineList("default-server slowstart 30s").register(docs, {
-        description: "A list of [raw lines](load-balancing.md#raw-lines) for the service's backend",
-        effect: "handover",
-      }),
-      frontend: lineList("option clitcpka").register(docs, {
-        description: "A list of raw lines for the frontend of a TCP service",
-        effect: "handover",
-      }),
-    })
-    .register(fieldDescriptions, { what: "a map of lines by section", example: "{ backend: [retries 5] }" })
-    .optional(),
+  rateLimit: section("a map with `requests` and `period`", "{ requests: 100 }", {
+    requests: wholeNumber("a number of requests", 1, 1_000_000, 100).register(docs, {
+      description: "The HTTP requests or TCP connections that one client may make in `period`",
+      default: "no limit",
+      effect: "handover",
+    }),
+    period: wholeNumber("a number of seconds", 1, 3600, 10).default(10).register(docs, {
+      description: "The length of the rate limit's sliding window, in seconds",
+      effect: "handover",
+    }),
+  }).optional(),
+  stats: section("a map with `path` and `users`", "{ users: { ann: { secure: … } } }", {
+    path: urlPath("/haproxy-stats")
+      .default("/haproxy-stats")
+      .register(docs, { description: "The path of HAProxy's read-only statistics page", effect: "handover" }),
+    users: passwordsByUser().register(docs, {
+      description: "The password of a user who may see the statistics page",
+      default: "none: no statistics page",
+      limits: "a secret",
+      effect: "handover",
+    }),
+  }).optional(),
+  extraLines: section("a map of lines by section", "{ backend: [retries 5] }", {
+    backend: lineList("default-server slowstart 30s").register(docs, {
+      description: "A list of [raw lines](load-balancing.md#raw-lines) for the service's backend",
+      effect: "handover",
+    }),
+    frontend: lineList("option clitcpka").register(docs, {
+      description: "A list of raw lines for the frontend of a TCP service",
+      effect: "handover",
+    }),
+  }).optional(),
 });
 
-export const haproxySchema = z
-  .strictObject({
-    maxHeaderSize: wholeNumber("a number of bytes", 8192, 65_536, 32_768).optional().register(docs, {
-      description:
-        "The total size of the headers of a request or response, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
-      default: "about 15,000 in HAProxy, and 8,190 in most runtimes",
-      effect:
-        "restart: The load balancers are updated first. Applications whose runtime limits the header size then restart",
-    }),
-    accessLogDays: wholeNumber("a number of days", 0, 365, 30).optional().register(docs, {
-      description: "How many days the load balancers keep the [access log](access-log.md). `0` turns it off",
-      default: "`14`; existing hosts log to their syslog",
-      limits: "on existing hosts, only `0`",
-      effect:
-        "handover: Older requests are deleted at once, and `0` deletes them all. The VIPs move only for a change from or to `0`",
-    }),
-    normalizePaths: booleanSchema().default(true).register(docs, {
-      description: "Whether `paths` also match [other spellings of a path](load-balancing.md#path-normalization)",
-      limits: "no effect before HAProxy 2.2",
+export const haproxySchema = section("a map of HAProxy settings", "{ maxHeaderSize: 32768 }", {
+  maxHeaderSize: wholeNumber("a number of bytes", 8192, 65_536, 32_768).optional().register(docs, {
+    description:
+      "The total size of the headers of a request or response, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
+    default: "about 15,000 in HAProxy, and 8,190 in most runtimes",
+    effect:
+      "restart: The load balancers are updated first. Applications whose runtime limits the header size then restart",
+  }),
+  accessLogDays: wholeNumber("a number of days", 0, 365, 30).optional().register(docs, {
+    description: "How many days the load balancers keep the [access log](access-log.md). `0` turns it off",
+    default: "`14`; existing hosts log to their syslog",
+    limits: "on existing hosts, only `0`",
+    effect:
+      "handover: Older requests are deleted at once, and `0` deletes them all. The VIPs move only for a change from or to `0`",
+  }),
+  normalizePaths: booleanSchema().default(true).register(docs, {
+    description: "Whether `paths` also match [other spellings of a path](load-balancing.md#path-normalization)",
+    limits: "no effect before HAProxy 2.2",
+    effect: "handover",
+  }),
+  acceptProxyFrom: networkList().optional().register(docs, {
+    description:
+      "A list of the networks of upstream proxies that start every connection to a service with a PROXY protocol header. `clients.connections` does not apply to them",
+    limits: "must not cover all addresses",
+    effect: "handover",
+  }),
+  extraLines: section("a map of lines by section", "{ global: [nbthread 2] }", {
+    global: lineList("nbthread 2").register(docs, {
+      description: "A list of [raw lines](load-balancing.md#raw-lines) for the `global` section",
       effect: "handover",
     }),
-    acceptProxyFrom: networkList().register(docs, {
-      description:
-        "A list of the networks of upstream proxies that start every connection to a service with a PROXY protocol header. `clients.connections` does not apply to them",
-      limits: "must not cover all addresses",
+    defaults: lineList("option log-health-checks").register(docs, {
+      description: "A list of raw lines for the `defaults` section, which also applies to databases and stores",
       effect: "handover",
     }),
-    extraLines: z
-      .strictObject({
-        global: lineList("nbthread 2").register(docs, {
-          description: "A list of [raw lines](load-balancing.md#raw-lines) for the `global` section",
-          effect: "handover",
-        }),
-        defaults: lineList("option log-health-checks").register(docs, {
-          description: "A list of raw lines for the `defaults` section, which also applies to databases and stores",
-          effect: "handover",
-        }),
-        http: lineList("monitor-uri /ping").register(docs, {
-          description: "A list of raw lines for the frontend that all HTTP ports share",
-          effect: "handover",
-        }),
-        https: lineList("monitor-uri /ping").register(docs, {
-          description: "A list of raw lines for the frontend that all HTTPS ports share",
-          effect: "handover",
-        }),
-        sections: lineList("cache pages").register(docs, {
-          description: "A list of raw lines that form additional sections, such as `cache` or `userlist`",
-          effect: "handover",
-        }),
-      })
-      .register(fieldDescriptions, { what: "a map of lines by section", example: "{ global: [nbthread 2] }" })
-      .optional(),
-  })
-  .register(fieldDescriptions, { what: "a map of HAProxy settings", example: "{ maxHeaderSize: 32768 }" })
-  .prefault({});
+    http: lineList("monitor-uri /ping").register(docs, {
+      description: "A list of raw lines for the frontend that all HTTP ports share",
+      effect: "handover",
+    }),
+    https: lineList("monitor-uri /ping").register(docs, {
+      description: "A list of raw lines for the frontend that all HTTPS ports share",
+      effect: "handover",
+    }),
+    sections: lineList("cache pages").register(docs, {
+      description: "A list of raw lines that form additional sections, such as `cache` or `userlist`",
+      effect: "handover",
+    }),
+  }).optional(),
+}).prefault({});
 
 /** A service's backend keys. Passwords are stored separately, in the stack's secrets. */
 export type BackendOptions = Omit<z.infer<typeof backendOptionsSchema>, "basicAuth" | "stats"> & {

@@ -1,32 +1,29 @@
-import { z } from "zod";
-import { docs, fieldDescriptions, patternStringSchema } from "../../../base/fields.ts";
+import { docs, listOf, patternStringSchema } from "../../../base/fields.ts";
 import type { EngineSettingDefinition } from "../engine.ts";
 import type { ServerSettings } from "../serverSettings.ts";
 
 export const EXTENSION_SETTING_DEFINITIONS: Record<string, EngineSettingDefinition> = {
   extensions: {
-    schema: z
-      .array(patternStringSchema(/^[a-z][a-z0-9_-]{0,62}$/, "the name of an extension", "pg_trgm"))
-      .register(fieldDescriptions, { what: "a list of extensions", example: "[pg_trgm]" })
-      .register(docs, {
-        description: "A list of [extensions](database-settings.md#postgresql-extensions) to create in every database",
-        limits: "PostgreSQL only",
-        effect:
-          "reload: An extension that is removed from the list is not dropped. Adding or removing `pg_stat_statements` restarts the PostgreSQL nodes one at a time",
-      }),
+    schema: listOf(
+      patternStringSchema(/^[a-z][a-z0-9_-]{0,62}$/, "the name of an extension", "pg_trgm"),
+      "extensions",
+    ).register(docs, {
+      description: "A list of [extensions](database-settings.md#postgresql-extensions) to create in every database",
+      limits: "PostgreSQL only",
+      effect:
+        "reload: An extension that is removed from the list is not dropped. Adding or removing `pg_stat_statements` restarts the PostgreSQL nodes one at a time",
+    }),
   },
   extensionPackages: {
-    schema: z
-      .array(
-        patternStringSchema(/^postgresql-[a-z0-9.-]*[a-z0-9]$/, "a PostgreSQL package name", "postgresql-17-postgis-3"),
-      )
-      .register(fieldDescriptions, { what: "a list of Debian packages", example: "[postgresql-17-postgis-3]" })
-      .register(docs, {
-        description: "A list of Debian packages with extensions that are not part of PostgreSQL",
-        limits: "PostgreSQL only; each name starts with `postgresql-`",
-        effect:
-          "reload: New packages are installed. A package that is removed from the list stays on the deployed servers",
-      }),
+    schema: listOf(
+      patternStringSchema(/^postgresql-[a-z0-9.-]*[a-z0-9]$/, "a PostgreSQL package name", "postgresql-17-postgis-3"),
+      "Debian packages",
+    ).register(docs, {
+      description: "A list of Debian packages with extensions that are not part of PostgreSQL",
+      limits: "PostgreSQL only; each name starts with `postgresql-`",
+      effect:
+        "reload: New packages are installed. A package that is removed from the list stays on the deployed servers",
+    }),
   },
 };
 
