@@ -23,17 +23,8 @@ import {
 } from "./ip.ts";
 import { normalizePem } from "./pem.ts";
 import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots.ts";
-import {
-  type AppServers,
-  type HealthCheck,
-  MAX_DATACENTERS,
-  type Secrets,
-  type Service,
-  type Spec,
-  type Vip,
-  type Vrrp,
-  type Machines,
-} from "./spec.ts";
+import { MAX_DATACENTERS } from "./schema/datacenters.ts";
+import type { AppServers, HealthCheck, Secrets, Service, Spec, Vip, Vrrp, Machines } from "./spec.ts";
 import { sortedKeys, sortedEntries } from "./schema/draft.ts";
 import type { StackFile } from "./schema/stackFile.ts";
 import { findGroupAccount, findOwnDatabase } from "../tiers/database/users/groupAccounts.ts";

@@ -1,12 +1,7 @@
 import { sortedEntries } from "./schema/draft.ts";
 import type { StackFile } from "./schema/stackFile.ts";
-import {
-  SERVERS_PER_ADDRESS_SLOT,
-  type Datacenter,
-  type DeployedFrontNetwork,
-  MAX_DATACENTERS,
-  type Spec,
-} from "./spec.ts";
+import { MAX_DATACENTERS } from "./schema/datacenters.ts";
+import { SERVERS_PER_ADDRESS_SLOT, type Datacenter, type DeployedFrontNetwork, type Spec } from "./spec.ts";
 
 /**
  * The properties of a deployed cluster that stay the same unless the stack file overrides them. A new stack uses

@@ -120,8 +120,6 @@ export interface AuthorizedKey {
 /** A value for every datacenter, keyed by its name. */
 export type PerDatacenter<T> = Record<string, T>;
 
-export const MAX_DATACENTERS = 3;
-
 /** Neutron's default limit of allowed address pairs per port (`max_allowed_address_pair`). */
 export const DEFAULT_MAX_ADDRESS_PAIRS = 10;
 

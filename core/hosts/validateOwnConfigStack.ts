@@ -11,7 +11,8 @@ import { type PartialStackFile, sortedKeys, validateSchema } from "../config/sch
 import { formatKeyPath } from "../config/schema/messages.ts";
 import { stackFileSchema } from "../config/schema/stackFile.ts";
 import type { DeployedLayout } from "../config/slots.ts";
-import { MAX_DATACENTERS, type Secrets, type Spec } from "../config/spec.ts";
+import { MAX_DATACENTERS } from "../config/schema/datacenters.ts";
+import type { Secrets, Spec } from "../config/spec.ts";
 
 /** The top-level keys of a stack with `ownConfig`. The other keys describe files that ha-cluster would generate. */
 const APPLICABLE_KEYS = [

@@ -15,7 +15,8 @@ import {
   parseNetwork,
   type Network,
 } from "../config/ip.ts";
-import { type AppServers, SERVERS_PER_ADDRESS_SLOT, MAX_DATACENTERS, type Spec } from "../config/spec.ts";
+import { MAX_DATACENTERS } from "../config/schema/datacenters.ts";
+import { type AppServers, SERVERS_PER_ADDRESS_SLOT, type Spec } from "../config/spec.ts";
 import type { LoadBalancer, Role } from "./servers.ts";
 
 /**

@@ -1,11 +1,6 @@
 import type { ExistingHost } from "../hosts/hosts.ts";
-import {
-  type AuthorizedKey,
-  type Datacenter,
-  type Spec,
-  MAX_DATACENTERS,
-  type DedicatedHosts,
-} from "../config/spec.ts";
+import { MAX_DATACENTERS } from "../config/schema/datacenters.ts";
+import type { AuthorizedKey, Datacenter, Spec, DedicatedHosts } from "../config/spec.ts";
 import type { DatabaseCluster } from "../tiers/database/cluster.ts";
 import {
   computeExternalAddresses,

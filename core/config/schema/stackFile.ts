@@ -1,87 +1,36 @@
-import { z } from "zod";
-import { buildServerSchemaFields, IMAGE_EFFECT, imageSchema } from "../../base/serverFields.ts";
-import { MAX_DATACENTERS } from "../spec.ts";
-import { acmeSchema } from "../../tiers/balancer/schema/acme.ts";
-import { appServersSchema } from "../../tiers/app/schema.ts";
-import { backupSchema } from "../../tiers/backup/schema.ts";
-import { databaseSchema } from "../../tiers/database/schema.ts";
+import type { z } from "zod";
 import {
   booleanSchema,
   docs,
-  fieldDescriptions,
   listOf,
   mapOf,
   multilineStringSchema,
-  networkList,
   secret,
   section,
   text,
   wholeNumber,
 } from "../../base/fields.ts";
-import { machinesSchema } from "./machines.ts";
-import { servicesSchema } from "../../tiers/balancer/schema/services.ts";
-import { storesSchema } from "../../tiers/store/schema.ts";
-import { storageSchema } from "../../tiers/storage/schema.ts";
-import { haproxySchema } from "../../tiers/balancer/schema/haproxy.ts";
+import { IMAGE_EFFECT, imageSchema } from "../../base/serverFields.ts";
+import { machinesSchema } from "../../hosts/schema/machines.ts";
 import { ownConfigSchema } from "../../hosts/schema/ownConfig.ts";
-import { MONITORING_SCHEMA_FIELDS } from "../../tiers/monitoring/schema.ts";
-
-const INTERFACE_EFFECT =
-  "refused: Deployed servers keep their interface names. A server rejects a configuration that names an interface it does not have";
+import { appServersSchema } from "../../tiers/app/schema/appServers.ts";
+import { backupSchema } from "../../tiers/backup/schema.ts";
+import { certificatesSchema } from "../../tiers/balancer/schema/certificates.ts";
+import { haproxySchema } from "../../tiers/balancer/schema/haproxy.ts";
+import { loadBalancersSchema } from "../../tiers/balancer/schema/loadBalancers.ts";
+import { clientLimitsSchema, servicesSchema } from "../../tiers/balancer/schema/services.ts";
+import { vipsSchema } from "../../tiers/balancer/schema/vips.ts";
+import { vrrpSchema } from "../../tiers/balancer/schema/vrrp.ts";
+import { databaseSchema } from "../../tiers/database/schema.ts";
+import { monitoringSchema } from "../../tiers/monitoring/schema.ts";
+import { storageSchema } from "../../tiers/storage/schema.ts";
+import { storesSchema } from "../../tiers/store/schema.ts";
+import { datacentersSchema, quorumRiskSchema } from "./datacenters.ts";
 
 /*
  * The schema of a stack file: keys, types, numeric ranges and constant defaults. Rules that involve several keys or
  * parse a string are in checks/. Defaults that depend on other keys are in build.ts.
  */
-
-const datacenters = mapOf(
-  section("a map that describes the datacenter", "{ availabilityZone: ams-1 }", {
-    availabilityZone: text("the name of an availability zone", "ams-1").optional().register(docs, {
-      description: "The OpenStack availability zone",
-      default: "the datacenter's name",
-      limits: "different for each datacenter, unless `acceptSharedZone` is set",
-      effect:
-        "replace: Nothing changes if Nova reports that the servers are already in the new availability zone, as after a provider renames its zones. Servers listed in `mayReplace` move if the new zone has no other server of their role by then, or has spare capacity. Otherwise the change is refused",
-    }),
-    slot: wholeNumber("a datacenter slot", 1, MAX_DATACENTERS, 1).optional().register(docs, {
-      description:
-        "A number that determines the addresses and /64s of the datacenter's servers, and the VRRP priority of its load balancer",
-      default: "the deployed slot; for a new datacenter, the lowest free slot, assigned in name order",
-      limits: "unique; cannot be changed after creation",
-      effect:
-        "refused: A datacenter's slot number determines its servers' IP addresses, and cannot be changed once the datacenter has servers",
-    }),
-    witness: booleanSchema().optional().register(docs, {
-      description:
-        "Makes the datacenter a [witness](witness.md), which only votes for quorum. It has no load balancer, database or application servers",
-      default: "`false`",
-      limits: "at most one of three datacenters; not with existing hosts",
-      effect:
-        "refused: To convert a deployed datacenter to or from a quorum witness, remove it in one `pulumi up` and add it again in the next. See [Witness](witness.md)",
-    }),
-  }),
-  "a map of three datacenters by name",
-  "{ dc1: {}, dc2: {}, dc3: {} }",
-);
-
-const quorumRiskAcceptanceSchema = section(
-  "a record of who accepted the two-datacenter quorum risk, and when",
-  '{ acceptedBy: "J. Doe, Acme BV", on: 2026-11-22 }',
-  {
-    acceptedBy: text("the person who accepted the risk for the customer", '"J. Doe, Acme BV"').register(docs, {
-      description: "The person who accepted, for the customer, that losing one of two datacenters stops the database",
-      default: "**required** with two datacenters",
-      limits: "only with two datacenters",
-      effect: "nothing",
-    }),
-    on: text("the date of the acceptance", "2026-11-22").register(docs, {
-      description: "The date on which the risk was accepted",
-      default: "**required** with two datacenters",
-      limits: "YYYY-MM-DD; not in the future",
-      effect: "nothing",
-    }),
-  },
-);
 
 const externalNetworkSchema = section(
   "the external network",
@@ -224,204 +173,6 @@ const internalNetworkSchema = section("the internal network", "{ cidr: 198.51.10
     }),
 });
 
-const vips = mapOf(
-  section("a map with the VIP's addresses", "{ ipv4: 203.0.113.100 }", {
-    ipv4: text("an IPv4 address", "203.0.113.100").optional().register(docs, {
-      description: "The VIP's IPv4 address",
-      limits: "inside `external.vipRanges`; not used for anything else",
-      effect: "handover: Clients that still connect to the VIP's old IPv4 address get no response",
-    }),
-    ipv6: text("an IPv6 address", '"2001:db8:45:67bb::1"').optional().register(docs, {
-      description: "The IPv6 address. Add it to [roll out IPv6](roll-out-ipv6.md)",
-      limits: "the same as for `ipv4`; needs `external.ipv6`",
-      effect:
-        "handover: Adding an IPv6 address makes the VIP reachable over IPv6. Clients that still connect to a removed address get no response",
-    }),
-    slot: wholeNumber("a VIP slot", 1, 10, 2).optional().register(docs, {
-      description:
-        "A number that identifies the VIP's [floating IP and IPv6 address](routed-network.md#add-rename-or-remove-a-vip)",
-      default: "`1`",
-      limits: "unique; only with `external.routed`, instead of `ipv4` and `ipv6`",
-      effect:
-        "handover: The VIP gets the public addresses of the new slot. The floating IP of a slot without a VIP is released",
-    }),
-    primary: booleanSchema().optional().register(docs, {
-      description:
-        "Marks the VIP that VRRP advertisements carry. The choice does not affect clients, and you can change it later",
-      default: "`true` if there is only one VIP, otherwise `false`",
-      limits: "`true` for exactly one VIP, which must have `ipv4`",
-      effect:
-        "handover: Changing the primary VIP does not affect clients, because the load balancers still exchange VRRP advertisements on the internal network",
-    }),
-    advertised: booleanSchema().optional().register(docs, {
-      description:
-        "Whether VRRP advertisements also carry this VIP's IPv4 address. Only needed to match an existing keepalived.conf with several addresses in `virtual_ipaddress`",
-      default: "the value of `primary`",
-      limits: "cannot be `false` for the primary VIP; `true` needs `ipv4`",
-      effect: "handover: Changing which VIPs are listed in VRRP advertisements does not affect clients",
-    }),
-  }),
-  "a map of VIPs by name",
-  "{ www: { ipv4: 203.0.113.100 } }",
-);
-
-const certificates = mapOf(
-  section(
-    "a map with `certificate` and `privateKey` (or with `acme`)",
-    "{ certificate: …, privateKey: { secure: … } }",
-    {
-      certificate: multilineStringSchema(
-        "a certificate in PEM form",
-        "`|` and the PEM text, indented, on the lines below",
-      )
-        .optional()
-        .register(docs, {
-          default: "**required** without `acme`",
-          description:
-            "The server certificate in PEM format, followed by its issuers in order. It is not secret, and must not contain the private key",
-          limits:
-            "currently valid for server authentication; has a DNS name; RSA with at least 2048 bits, or ECDSA P-256 or P-384; no SHA-1",
-          effect: "handover",
-        }),
-      privateKey: secret("the certificate's private key (a secret)").optional().register(docs, {
-        default: "**required** without `acme`",
-        description: "The private key in PEM format; **secret**",
-        limits: "matches the certificate; no passphrase",
-        effect: "handover",
-      }),
-      acme: acmeSchema,
-    },
-    { hidden: true },
-  ),
-  "a map of certificates by name",
-  "{ www: { certificate: …, privateKey: { secure: … } } }",
-  { hidden: true },
-).default({});
-
-const clientLimitsSchema = section("a map of per-client limits", "{ connections: 1000 }", {
-  connections: wholeNumber("a number of connections", 10, 20_000, 1000).default(1000).register(docs, {
-    description:
-      "Concurrent connections per client, counted separately for HTTP, HTTPS and each TCP port. Further connections are closed immediately",
-    effect: "handover: Changing the per-client connection limit does not close open connections",
-  }),
-  unlimited: networkList().default([]).register(docs, {
-    description:
-      "A list of networks that are exempt from `clients.connections`, `maxUploadsPerClient` and `rateLimit`, such as a large office behind one address. Networks in `trustedProxies` are always exempt from the first two",
-    effect: "handover",
-  }),
-  abortOnClose: booleanSchema().default(true).register(docs, {
-    description:
-      "Whether an HTTP request is aborted when its client closes the connection (HAProxy's `abortonclose`). Set `false` for clients that close their sending side before they read the response",
-    limits:
-      "no effect on plain TCP, or on [requests for a thread](capacity.md#overload); HAProxy 2.2 on Debian 11 keeps the connection to the server open",
-    effect: "handover",
-  }),
-}).prefault({});
-
-const loadBalancers = section("a map with the load balancers' flavor", "{ flavor: m1.small }", {
-  ...buildServerSchemaFields("the load balancers", {
-    resizing: "Nova resizes one load balancer at a time, while another one holds the VIPs",
-  }),
-  packages: section("a map of package versions", "{ haproxy: 2.6.12-1+deb12u3 }", {
-    haproxy: text("the version of a Debian package", "2.6.12-1+deb12u3").optional().register(docs, {
-      description:
-        "[Pins the version](change-a-cluster.md#upgrade-haproxy-and-keepalived) of the `haproxy` package. [`ha-cluster patch`](patch-servers.md) does not update a pinned package. A certificate renewal does not revert a version that you installed manually",
-      default: "not pinned",
-      limits: "a version that `apt-cache policy haproxy` lists on the server",
-      effect: "handover",
-    }),
-    keepalived: text("the version of a Debian package", '"1:2.2.7-1+b2"').optional().register(docs, {
-      description: "Pins the version of the `keepalived` package, as `packages.haproxy` does for HAProxy",
-      default: "not pinned",
-      limits: "a version that `apt-cache policy keepalived` lists on the server",
-      effect: "handover",
-    }),
-  }).prefault({}),
-}).prefault({});
-
-const routerId = (example: number) => wholeNumber("a virtual router ID", 1, 255, example).optional();
-
-const extraVrrpLines = (instance: string) =>
-  listOf(text("a line of keepalived.conf", "garp_master_delay 2"), "keepalived.conf lines")
-    .optional()
-    .register(docs, {
-      description: `A list of lines to add to the ${instance} \`vrrp_instance\`. keepalived validates them on each load balancer before any file changes`,
-      limits: "no setting that ha-cluster writes itself, and no `nopreempt` or `preempt_delay`",
-      effect: "handover",
-    });
-
-const vrrp = section(
-  "a map of VRRP settings",
-  "{ advertInterval: 0.3 }",
-  {
-    advertInterval: z
-      .number()
-      .register(fieldDescriptions, { what: "a number of seconds", example: "0.3" })
-      .optional()
-      .register(docs, {
-        description:
-          "Seconds between VRRP advertisements. A failover takes about three intervals. You get a warning if that is more than 10 s",
-        default: "`0.3`; `1` on existing hosts, with `version: 2` or with a `password`",
-        limits: "0.1 to 10; whole seconds, or hundredths of a second below 1",
-        effect: "handover",
-      }),
-    firstRouterId: wholeNumber("a virtual router ID", 1, 253, 51).default(51).register(docs, {
-      description: "The first of three consecutive virtual router IDs",
-      effect: "handover: Every VRRP router ID that is not set in `vrrp.routerIds` changes; see `vrrp.routerIds.ipv4`",
-    }),
-    routerIds: section("a map of virtual router IDs", "{ ipv4: 51, ipv6: 52, internal: 53 }", {
-      ipv4: routerId(51).register(docs, {
-        description: "The virtual router ID of the external IPv4 VRRP instance",
-        default: "`firstRouterId`",
-        effect:
-          "handover: If all three VRRP router IDs change, `pulumi up` applies them in two steps, so that the load balancers always share one working VRRP instance",
-      }),
-      ipv6: routerId(52).register(docs, {
-        description: "The virtual router ID of the external IPv6 VRRP instance",
-        default: "`firstRouterId` + 1",
-        limits: "differs from `ipv4`",
-        effect: "handover: Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`",
-      }),
-      internal: routerId(53).register(docs, {
-        description: "The virtual router ID of the internal VRRP instance",
-        default: "`firstRouterId` + 2",
-        limits: "differs from the two external router IDs, except on existing hosts",
-        effect: "handover: Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`",
-      }),
-    }).prefault({}),
-    version: wholeNumber("a VRRP version", 2, 3, 2).optional().register(docs, {
-      description:
-        "The VRRP version of the external IPv4 instance, and on existing hosts also of the internal instance. The other instances use version 3",
-      default: "`2` if `advertInterval` is whole seconds, otherwise `3`",
-      limits: "version 2 needs whole seconds",
-      effect: "handover",
-    }),
-    authentication: booleanSchema().default(true).register(docs, {
-      description:
-        "Whether VRRP version 2 advertisements carry a password. Version 3 has no authentication (RFC 5798, section 9)",
-      effect: "handover",
-    }),
-    password: secret("the VRRP password (a secret)").optional().register(docs, {
-      description: "The VRRP password; **secret**",
-      default: "derived from `rootSecret`",
-      limits: "at most 8 characters; version 2 only",
-      effect: "handover",
-    }),
-    transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast").default("unicast").register(docs, {
-      description: "How IPv4 VRRP advertisements are sent. IPv6 always uses unicast",
-      limits: "`unicast` or `multicast`",
-      effect:
-        "handover: `pulumi up` switches VRRP between unicast and multicast in two steps, or in one step if the cluster has IPv6, whose VRRP instance always uses unicast. The change is refused on existing hosts without IPv6",
-    }),
-    extraLines: section("a map of lines by VRRP instance", "{ ipv4: [garp_master_delay 2] }", {
-      ipv4: extraVrrpLines("external IPv4"),
-      ipv6: extraVrrpLines("external IPv6"),
-      internal: extraVrrpLines("internal"),
-    }).optional(),
-  },
-  { hidden: true },
-).prefault({});
-
 const ssh = section("a map of SSH settings", "{ user: debian }", {
   user: text("the name of the image's default user", "debian").default("debian").register(docs, {
     description:
@@ -452,17 +203,8 @@ const ssh = section("a map of SSH settings", "{ user: debian }", {
     }),
 }).prefault({});
 
-const monitoring = section("a map of monitoring settings", "{ from: [203.0.113.9] }", {
-  from: listOf(text("a network", "203.0.113.9"), "networks", '[203.0.113.9, "2001:db8:9::/64"]')
-    .default([])
-    .register(docs, {
-      description:
-        "A list of the IPv4 and IPv6 networks that may read [HAProxy's metrics](monitor.md) on port 8404 of the load balancers' external addresses. On existing hosts, HAProxy enforces the list, and you must open the port in your own firewall",
-      effect:
-        "handover: HAProxy starts or stops listening for monitoring requests on the load balancers' external addresses",
-    }),
-  ...MONITORING_SCHEMA_FIELDS,
-}).prefault({});
+const INTERFACE_EFFECT =
+  "refused: Deployed servers keep their interface names. A server rejects a configuration that names an interface it does not have";
 
 const networkInterface = (example: string) => text("the name of a network interface", example).default(example);
 
@@ -527,8 +269,8 @@ export const stackFileSchema = section("a map of settings", "datacenters: …", 
   }),
   machines: machinesSchema,
   ownConfig: ownConfigSchema,
-  datacenters,
-  quorumRisk: quorumRiskAcceptanceSchema.optional(),
+  datacenters: datacentersSchema,
+  quorumRisk: quorumRiskSchema.optional(),
   acceptSharedZone: booleanSchema().default(false).register(docs, {
     description:
       "Allows several datacenters in [one availability zone](#one-availability-zone). You accept that a failure of that zone can stop the cluster",
@@ -536,20 +278,20 @@ export const stackFileSchema = section("a map of settings", "datacenters: …", 
   }),
   external: externalNetworkSchema,
   internal: internalNetworkSchema,
-  vips,
+  vips: vipsSchema,
   services: servicesSchema,
   clients: clientLimitsSchema,
   haproxy: haproxySchema,
-  certificates,
-  loadBalancers,
+  certificates: certificatesSchema,
+  loadBalancers: loadBalancersSchema,
   appServers: appServersSchema,
   database: databaseSchema,
   backup: backupSchema,
   stores: storesSchema,
   storage: storageSchema,
-  vrrp,
+  vrrp: vrrpSchema,
   ssh,
-  monitoring,
+  monitoring: monitoringSchema,
   interfaces,
   image: imageSchema().default("debian-12").register(docs, {
     description:

@@ -10,7 +10,7 @@ import { renderReleaseTransferService } from "../../tiers/app/render/appFiles.ts
 import { renderSampleAppFiles, type SampleAppFiles } from "../../tiers/app/samples.ts";
 import { HAPROXY_TIMERS } from "../../tiers/balancer/plan/timers.ts";
 import { renderProxyFiles } from "../../tiers/app/proxy/proxyFiles.ts";
-import { DEFAULT_APP_PORT } from "../../tiers/app/schema.ts";
+import { DEFAULT_APP_PORT } from "../../tiers/app/schema/appServers.ts";
 import { RUNTIMES } from "../../tiers/app/runtimes.ts";
 import { BACKUP_UNITS } from "../../tiers/backup/backupFiles.ts";
 import { DATABASE_ENGINES } from "../../tiers/database/engines.ts";

@@ -136,7 +136,15 @@ const alertsSchema = section(
   { mayBeNone: true, hidden: true },
 );
 
-export const MONITORING_SCHEMA_FIELDS = {
+export const monitoringSchema = section("a map of monitoring settings", "{ from: [203.0.113.9] }", {
+  from: listOf(text("a network", "203.0.113.9"), "networks", '[203.0.113.9, "2001:db8:9::/64"]')
+    .default([])
+    .register(docs, {
+      description:
+        "A list of the IPv4 and IPv6 networks that may read [HAProxy's metrics](monitor.md) on port 8404 of the load balancers' external addresses. On existing hosts, HAProxy enforces the list, and you must open the port in your own firewall",
+      effect:
+        "handover: HAProxy starts or stops listening for monitoring requests on the load balancers' external addresses",
+    }),
   exposeServers: booleanSchema().default(false).register(docs, {
     description:
       "Set `true` to let `monitoring.from` [scrape every server](monitor.md#use-your-own-prometheus) through the load balancers",
@@ -145,4 +153,4 @@ export const MONITORING_SCHEMA_FIELDS = {
       "handover: HAProxy starts or stops forwarding requests to the node exporters, which are installed if necessary",
   }),
   alerts: alertsSchema.optional(),
-};
+}).prefault({});

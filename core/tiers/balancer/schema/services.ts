@@ -217,3 +217,23 @@ export const servicesSchema = mapOf(
   "a map of services by name",
   "{ web: { http: 80, servers: app } }",
 );
+
+export const clientLimitsSchema = section("a map of per-client limits", "{ connections: 1000 }", {
+  connections: wholeNumber("a number of connections", 10, 20_000, 1000).default(1000).register(docs, {
+    description:
+      "Concurrent connections per client, counted separately for HTTP, HTTPS and each TCP port. Further connections are closed immediately",
+    effect: "handover: Changing the per-client connection limit does not close open connections",
+  }),
+  unlimited: networkList().default([]).register(docs, {
+    description:
+      "A list of networks that are exempt from `clients.connections`, `maxUploadsPerClient` and `rateLimit`, such as a large office behind one address. Networks in `trustedProxies` are always exempt from the first two",
+    effect: "handover",
+  }),
+  abortOnClose: booleanSchema().default(true).register(docs, {
+    description:
+      "Whether an HTTP request is aborted when its client closes the connection (HAProxy's `abortonclose`). Set `false` for clients that close their sending side before they read the response",
+    limits:
+      "no effect on plain TCP, or on [requests for a thread](capacity.md#overload); HAProxy 2.2 on Debian 11 keeps the connection to the server open",
+    effect: "handover",
+  }),
+}).prefault({});

@@ -1,4 +1,5 @@
-import { MAX_DATACENTERS, type Spec } from "../../../config/spec.ts";
+import { MAX_DATACENTERS } from "../../../config/schema/datacenters.ts";
+import type { Spec } from "../../../config/spec.ts";
 import { computeInternalAddress } from "../../../plan/addresses.ts";
 import type { Server } from "../../../plan/servers.ts";
 import { getDatabaseEngine } from "../engines.ts";

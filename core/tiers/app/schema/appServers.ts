@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { buildServerSchemaFields } from "../../base/serverFields.ts";
+import { buildServerSchemaFields } from "../../../base/serverFields.ts";
 import {
   booleanSchema,
   docs,
@@ -12,9 +12,9 @@ import {
   section,
   text,
   wholeNumber,
-} from "../../base/fields.ts";
-import { buildExistingHostSchemaFields } from "../../base/host.ts";
-import { appOptionsSchema, STARTUP_EFFECT } from "./options.ts";
+} from "../../../base/fields.ts";
+import { applicationHostSchema } from "../../../hosts/schema/existingHosts.ts";
+import { appOptionsSchema, STARTUP_EFFECT } from "../options.ts";
 
 const VARIABLE_EFFECT =
   "restart: Applications drain and restart one at a time. If the build reads the variable, then run `ha-cluster rebuild`";
@@ -202,36 +202,7 @@ export const appServersSchema = mapOf(
         effect:
           "handover: Only the load balancers are reconfigured. [Switching a group between `addresses` and `hosts`](change-a-cluster.md#change-existing-application-hosts) takes one `pulumi up`",
       }),
-    hosts: mapOf(
-      section(
-        "a map that describes the host",
-        '{ datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
-        {
-          datacenter: text("the name of a datacenter", "dc1").register(docs, {
-            description:
-              "The datacenter of a host that ha-cluster deploys the application to. The second `<name>` is the host name",
-            limits: "defined in `datacenters`",
-            effect: "restart: The application restarts with the new datacenter name",
-          }),
-          ...buildExistingHostSchemaFields("restart", {
-            release: {
-              description: "The host's operating system",
-              limits: "`debian-12` or `debian-13`; must match the host",
-              effect: "nothing: `pulumi up` fails if the host's operating system release differs from the stack file",
-            },
-            internal: {
-              description: "The address at which the load balancers and the group's other hosts reach this host",
-              limits: "IPv4; unique",
-              effect:
-                "refused: An application host's internal address cannot change while load balancers send requests to it. Remove the host, run `pulumi up`, then add the host with the new address",
-            },
-            defaultAddress: "internal",
-          }),
-        },
-      ),
-      "a map of hosts by name",
-      "{ web1: { datacenter: dc1, … } }",
-    ).optional(),
+    hosts: mapOf(applicationHostSchema, "a map of hosts by name", "{ web1: { datacenter: dc1, … } }").optional(),
   }),
   "a map of groups of application servers by name",
   "{ app: { perDatacenter: 1 } }",

@@ -1,48 +1,5 @@
 import { booleanSchema, docs, listOf, mapOf, patternStringSchema, secret, section, text } from "../../base/fields.ts";
-import { buildExistingHostSchemaFields } from "../../base/host.ts";
-
-const existingLoadBalancerSchema = section(
-  "a map that describes the host",
-  '{ hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }',
-  {
-    hostname: text("the host's name", "lb1").register(docs, {
-      description: "The host name of the load balancer in datacenter `<name>`",
-      limits: "letters, digits, dots and hyphens",
-      effect: "handover: The load balancer's host name is updated in keepalived.conf",
-    }),
-    external: section("a map with the host's own external addresses", "{ ipv4: 203.0.113.11 }", {
-      ipv4: text("the host's own IPv4 address", "203.0.113.11").register(docs, {
-        description: "The host's IPv4 address on the external network",
-        limits: "inside `external.ipv4.cidr`",
-        effect:
-          "handover: The stack file must match the host's external IPv4 address. Stop keepalived and change the address on the host first",
-      }),
-      ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional().register(docs, {
-        description: "The host's IPv6 address, in a /64 that no other host uses",
-        default: "**required** with `external.ipv6`",
-        limits: "inside `external.ipv6.prefix`",
-        effect: "handover: Set the load balancer's own IPv6 address when you enable IPv6 for the cluster",
-      }),
-    }),
-    ...buildExistingHostSchemaFields("handover", {
-      release: {
-        description:
-          "The host's operating system, as `ID` and `VERSION_ID` from `/etc/os-release`. It determines which keepalived and HAProxy features are used",
-        limits:
-          "`ubuntu-16.04`, `-18.04`, `-20.04`, `-22.04`, `-24.04`, `debian-11`, `-12`, `-13`; must match the host",
-        effect:
-          "handover: The load balancer's configuration files are regenerated for the new operating system release",
-      },
-      internal: {
-        description: "The host's address on the internal network",
-        limits: "inside `internal.cidr`",
-        effect:
-          "handover: The stack file must match the host's internal address. Stop keepalived and change the address on the host first",
-      },
-      defaultAddress: "external.ipv4",
-    }),
-  },
-);
+import { existingLoadBalancerSchema } from "./existingHosts.ts";
 
 /**
  * The schema of `machines`: where the servers come from, and how to recognize hosts that ha-cluster did not create.

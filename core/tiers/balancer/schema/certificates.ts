@@ -1,6 +1,14 @@
-import { docs, listOf, patternStringSchema, section } from "../../../base/fields.ts";
+import {
+  docs,
+  listOf,
+  mapOf,
+  multilineStringSchema,
+  patternStringSchema,
+  secret,
+  section,
+} from "../../../base/fields.ts";
 
-export const acmeSchema = section(
+const acmeSchema = section(
   "a map with `domains` and `email`",
   "{ domains: [www.example.com], email: ops@example.com }",
   {
@@ -34,3 +42,36 @@ export const acmeSchema = section(
       }),
   },
 ).optional();
+
+export const certificatesSchema = mapOf(
+  section(
+    "a map with `certificate` and `privateKey` (or with `acme`)",
+    "{ certificate: …, privateKey: { secure: … } }",
+    {
+      certificate: multilineStringSchema(
+        "a certificate in PEM form",
+        "`|` and the PEM text, indented, on the lines below",
+      )
+        .optional()
+        .register(docs, {
+          default: "**required** without `acme`",
+          description:
+            "The server certificate in PEM format, followed by its issuers in order. It is not secret, and must not contain the private key",
+          limits:
+            "currently valid for server authentication; has a DNS name; RSA with at least 2048 bits, or ECDSA P-256 or P-384; no SHA-1",
+          effect: "handover",
+        }),
+      privateKey: secret("the certificate's private key (a secret)").optional().register(docs, {
+        default: "**required** without `acme`",
+        description: "The private key in PEM format; **secret**",
+        limits: "matches the certificate; no passphrase",
+        effect: "handover",
+      }),
+      acme: acmeSchema,
+    },
+    { hidden: true },
+  ),
+  "a map of certificates by name",
+  "{ www: { certificate: …, privateKey: { secure: … } } }",
+  { hidden: true },
+).default({});
