@@ -1,6 +1,6 @@
 import { hostname, userInfo } from "node:os";
 import type { MissingGitHistory } from "../core/diff/checkOverwrite.ts";
-import { exec } from "./exec.ts";
+import { exec } from "./process/exec.ts";
 import { PACKAGE_VERSION } from "./project.ts";
 import type { RunAuthor } from "../core/state/inventory.ts";
 

@@ -1,5 +1,5 @@
 import { format } from "node:util";
-import { stripControlCharacters } from "../core/base/stripControlCharacters.ts";
+import { stripControlCharacters } from "../core/base/format.ts";
 import { createProgram } from "./program.ts";
 
 // Messages quote builds, servers and other operators, none of which may control this terminal.

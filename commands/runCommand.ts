@@ -1,4 +1,4 @@
-import { installSignalHandlers, InterruptedError, getSignalExitCode } from "../clients/interruption.ts";
+import { installSignalHandlers, InterruptedError, getSignalExitCode } from "../clients/process/interruption.ts";
 
 /**
  * Runs a command and sets the exit code that it returns. After a signal, exits with 128 plus the signal number.

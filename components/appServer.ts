@@ -1,11 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
 import type { PlannedAppServer } from "../core/plan/plan.ts";
 import { renderFloatingIpRules } from "../core/push/render/nftables.ts";
-import { canRegisterHooks } from "./canRegisterHooks.ts";
+import { canRegisterHooks } from "./context.ts";
 import { selectVipFloatingIps } from "./floatingIpProbes.ts";
-import { declareInternalServer, type InternalServerArgs } from "./internalServer.ts";
+import { declareInternalServer, type InternalServerArgs } from "./internalServers.ts";
 import type { Machine } from "./machines/machine.ts";
-import { reportCommandWarnings } from "./remote.ts";
+import { declareRemoteCommand, reportCommandWarnings, sudoPrefix } from "./remote.ts";
 
 /**
  * Runs just before a step changes a deployed server: a push, which may restart the application, or the drain before the
@@ -64,4 +65,18 @@ function addGuardHooks({ node, restartGuard }: AppServerArgs): pulumi.ResourceTr
         ? { props, opts: pulumi.mergeOptions(opts, { hooks: { beforeCreate: [hook], beforeUpdate: [hook] } }) }
         : undefined,
   ];
+}
+
+/**
+ * Tests the ports that the elections of jobs and singleton workers need, on each existing host. Nothing listens on them
+ * until the hosts and the load balancers are deployed.
+ */
+export function checkElectionPorts(apps: readonly AppServer[], dependsOn: pulumi.Resource[]): pulumi.Resource[] {
+  return apps.flatMap((parent) => {
+    const { node, machine } = parent;
+    const hasElections = Object.keys(node.jobs ?? {}).length > 0 || node.singletonWorkers !== undefined;
+    if (!node.host || !hasElections || node.neighbours.length === 0) return [];
+    const script = `${sudoPrefix(machine.ssh)}${SERVER_SCRIPTS_DIR}/check-election-ports.sh ${node.neighbours.join(" ")}`;
+    return declareRemoteCommand(`${node.id}-election-ports`, { script }, machine, { parent, dependsOn });
+  });
 }

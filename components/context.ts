@@ -1,8 +1,8 @@
-import type * as pulumi from "@pulumi/pulumi";
+import * as pulumi from "@pulumi/pulumi";
 import type { ConfigFile } from "../core/base/file.ts";
-import type { NodeFiles } from "../core/push/readNodeFiles.ts";
 import type { Change } from "../core/diff/change.ts";
 import type { Plan, PlannedServer } from "../core/plan/plan.ts";
+import type { NodeFiles } from "../core/push/readNodeFiles.ts";
 import type { DerivedSecrets } from "../core/secrets/derive.ts";
 import type { Releases } from "../core/tiers/app/release.ts";
 import type { MachineSource } from "./machines/machine.ts";
@@ -30,3 +30,8 @@ export interface ClusterContext {
 
 /** The resources that must complete before a server may be changed. */
 export type PrerequisiteResources = pulumi.Resource[];
+
+/** False under Pulumi's mocks, which cannot register resource hooks. */
+export function canRegisterHooks(): boolean {
+  return "registerErrorHook" in (pulumi.runtime.getMonitor() ?? {});
+}

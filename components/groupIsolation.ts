@@ -2,8 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
 import { releaseChainOf } from "../core/diff/releases.ts";
 import type { PlannedAppServer } from "../core/plan/plan.ts";
-import { canRegisterHooks } from "./canRegisterHooks.ts";
-import type { PrerequisiteResources } from "./context.ts";
+import { canRegisterHooks, type PrerequisiteResources } from "./context.ts";
 
 /**
  * How long Pulumi may be idle before a delayed failure is reported. The program is not notified when Pulumi stops

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { createPrivateFolder } from "../clients/privateFolder.ts";
+import { createPrivateFolder } from "../clients/process/privateFolder.ts";
 import { type Plan, type PlannedServer, serverSoftwareOf } from "../core/plan/plan.ts";
 import type { Role } from "../core/plan/servers.ts";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";

@@ -23,8 +23,7 @@ import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers.ts"
 import { checkServerData, listDataOverSsh } from "./checks/serverData.ts";
 import { checkSshAgent } from "./checks/sshAgent.ts";
 import { queryPortSecurity } from "./checks/queryPortSecurity.ts";
-import { warnAllocationPoolOverlap } from "./checks/allocationPools.ts";
-import { type NewExternalAddress, newExternalAddresses } from "./checks/takenAddresses.ts";
+import { type NewExternalAddress, newExternalAddresses, warnAllocationPoolOverlap } from "./checks/takenAddresses.ts";
 import { checkCloudUserRole } from "./cloud/probeAddresses.ts";
 import { firstProblemPerPath } from "../core/config/problems.ts";
 import type { LoadedStack } from "./loadStack.ts";

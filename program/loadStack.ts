@@ -14,11 +14,11 @@ import { getStackFilePath, readOtherStackFiles, checkAmbiguousValues } from "../
 import { readProjectFile, readStackFile } from "../core/config/readStackFile.ts";
 import { omitInapplicableDefaults } from "../core/config/omitInapplicableDefaults.ts";
 import { findUnencryptedSecrets } from "../core/config/unencryptedSecrets.ts";
-import { checkUnencryptedSecrets, readPulumiConfig } from "./readPulumiConfig.ts";
+import { checkUnencryptedSecrets, getProjectRoot, readPulumiConfig } from "./projectFiles.ts";
 import type { DeployedFrontNetwork, Secrets, Spec } from "../core/config/spec.ts";
 import { type NodeFiles, readNodeFiles } from "../core/push/readNodeFiles.ts";
-import { readReleases } from "../clients/readReleases.ts";
-import { readState } from "../clients/pulumi/readState.ts";
+import { readReleases } from "../clients/releases/readReleases.ts";
+import { readState } from "../clients/pulumi/stack.ts";
 import { checkTenantConflicts } from "../core/plan/lint/tenants.ts";
 import { validateAndPlan } from "../core/plan/load.ts";
 import type { Plan } from "../core/plan/plan.ts";
@@ -26,7 +26,6 @@ import { planTenants } from "../core/plan/tenants.ts";
 import { renderServerFiles } from "../core/push/render/serverFiles.ts";
 import { checkRenderedFiles } from "../core/push/render/lint/lint.ts";
 import { type Releases, addReleasePathsToPlan } from "../core/tiers/app/release.ts";
-import { getProjectRoot } from "./getProjectRoot.ts";
 import type { RunOptions } from "./options.ts";
 import { failOnProblems, failUnlessPreview, logWarnings } from "./report.ts";
 

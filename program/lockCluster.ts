@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { ClusterLockedError, type LockServer, OperationLock } from "../clients/lock/operationLock.ts";
+import { ClusterLockedError, type LockServer, OperationLock } from "../clients/ssh/lock/operationLock.ts";
 import { formatShortCommit } from "../core/diff/author.ts";
 import { listServers } from "../core/plan/plan.ts";
 import { DerivedSecrets } from "../core/secrets/derive.ts";

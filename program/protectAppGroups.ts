@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { LockServer } from "../clients/lock/operationLock.ts";
-import { RESTORE_PEERS_HINT, RotationReader, SHOW_ROTATION_COMMAND } from "../clients/rotationReader.ts";
+import type { LockServer } from "../clients/ssh/lock/operationLock.ts";
+import { RESTORE_PEERS_HINT, RotationReader, SHOW_ROTATION_COMMAND } from "../clients/ssh/balancers/rotationReader.ts";
 import { SshPool } from "../clients/ssh/sshPool.ts";
 import type { RestartGuard } from "../components/appServer.ts";
 import { RUN_ENV_VARIABLES } from "../core/base/switches.ts";

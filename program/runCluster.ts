@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
-import type { ProgramArgs } from "../clients/pulumi/readProgramArgs.ts";
+import type { ProgramArgs } from "../clients/pulumi/stackConfig.ts";
 import { checkChange } from "./checkChange.ts";
-import { lookupOptions } from "./cloud/lookupOptions.ts";
+import { lookupOptions } from "./cloud/provider.ts";
 import { type DeclaredCluster, declareCluster } from "./declareCluster.ts";
 import { declareRoutedCluster } from "./declareRoutedCluster.ts";
 import { loadStack } from "./loadStack.ts";

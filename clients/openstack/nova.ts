@@ -1,4 +1,4 @@
-import { until } from "../poll.ts";
+import { until } from "../process/poll.ts";
 import { type CloudSession, httpStatusOf } from "./session.ts";
 
 export interface NovaServer {

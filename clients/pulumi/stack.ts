@@ -1,12 +1,12 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
-
-import type { Deployed } from "../../core/state/deployed.ts";
 import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../../core/config/engineValues.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
+import { parseDeployedState } from "../../core/state/parseState.ts";
+import type { ExportedDeployment } from "../../core/state/resources.ts";
+import { exec, type ExecOptions, execOrThrow, type ExecResult } from "../process/exec.ts";
 import { findProjectFolder, PACKAGE_ROOT } from "../project.ts";
 import { addPassphraseFile, explainPassphraseError } from "./passphrase.ts";
-import { readState } from "./readState.ts";
-import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec.ts";
 
 export interface StackOptions {
   name: string;
@@ -159,4 +159,22 @@ export async function buildPulumiEnvironment(options: Omit<StackOptions, "name">
     ...(options.state === undefined ? {} : { PULUMI_BACKEND_URL: `file://${options.state}` }),
     ...(options.passphrase === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE: options.passphrase }),
   };
+}
+
+/**
+ * Reads the deployed cluster with `pulumi stack export`. The export works inside a running `up` or `preview`, and needs
+ * no passphrase because secrets stay encrypted.
+ *
+ * @throws if the stack does not exist or pulumi is not on PATH
+ */
+export async function readState(stack: string, options: ExecOptions = {}): Promise<Deployed> {
+  const args = ["stack", "export", "--stack", stack, "--non-interactive"];
+  const { code, stdout, stderr } = await exec("pulumi", args, options).catch((error: unknown) => {
+    throw (error as NodeJS.ErrnoException).code === "ENOENT"
+      ? new Error("pulumi is not on PATH", { cause: error })
+      : error;
+  });
+  if (code !== 0) throw new Error(stderr.trim().replace(/^error: /, ""));
+  const { deployment } = JSON.parse(stdout) as { deployment: ExportedDeployment };
+  return parseDeployedState(deployment.resources ?? [], deployment.pending_operations);
 }

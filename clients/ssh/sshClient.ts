@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Duplex, pipeline, type Readable } from "node:stream";
 import { quoteForShell } from "../../core/base/shell.ts";
-import { exec, type ExecOptions, type ExecResult, requireSuccess } from "../exec.ts";
-import { interruptSignal } from "../interruption.ts";
-import { createPrivateFolder, ensureSocketFolder } from "../privateFolder.ts";
+import { exec, type ExecOptions, type ExecResult, requireSuccess } from "../process/exec.ts";
+import { interruptSignal } from "../process/interruption.ts";
+import { createPrivateFolder, ensureSocketFolder } from "../process/privateFolder.ts";
 import type { SshAccess } from "../pulumi/sshAccess.ts";
 import { readSshTimeout } from "./sshTimeout.ts";
 

@@ -1,9 +1,8 @@
 import { Argument, InvalidArgumentError } from "commander";
 import { getOperatorName } from "../../clients/git.ts";
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { type DeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
-import { formatColumns } from "../../core/base/columns.ts";
-import { formatUtcMinute } from "../../core/base/formatUtcMinute.ts";
+import { formatColumns, formatUtcMinute } from "../../core/base/format.ts";
 import { findMonitoring, type MonitoringAccess } from "./monitoringAccess.ts";
 import { readAlerts } from "./readAlerts.ts";
 import { sendTestAlerts } from "./sendTestAlerts.ts";
@@ -12,7 +11,7 @@ import { formatAlerts, shortenSilenceId } from "./formatAlerts.ts";
 import { addStackOptions, jsonOption, type StackSelection } from "../shared/options.ts";
 import { printAndReturnExitCode } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 import { isOwnedMachine } from "../../core/state/inventory.ts";
 
 interface AlertsOptions extends StackSelection {

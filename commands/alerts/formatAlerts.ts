@@ -1,5 +1,4 @@
-import { formatColumns } from "../../core/base/columns.ts";
-import { formatUtcMinute } from "../../core/base/formatUtcMinute.ts";
+import { formatColumns, formatUtcMinute } from "../../core/base/format.ts";
 import type { AlertSilence, AlertStatus } from "./readAlerts.ts";
 
 /** Formats the output of `ha-cluster alerts`, which is also a section of `ha-cluster status`. */

@@ -1,6 +1,6 @@
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { DeployedMachine } from "../../clients/pulumi/deployed.ts";
-import { sortUnique } from "../../core/base/sortUnique.ts";
+import { sortUnique } from "../../core/base/collections.ts";
 import { HEARTBEAT_ALERT, MONITORING_PORTS } from "../../core/tiers/monitoring/monitoring.ts";
 import {
   buildAmtoolCommand,

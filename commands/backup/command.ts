@@ -15,7 +15,7 @@ import {
   describeRecoveryWindows,
 } from "./pointInTime.ts";
 import { scopeNodesToDatabase, runBackupCommand, type BackupNodes, requireNodeWithRole } from "./nodes.ts";
-import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { formatBackupsJson } from "../shared/jsonOutput.ts";
 import { addStackOptions, jsonOption, type StackSelection } from "../shared/options.ts";
 import { errorMessage, printAndReturnExitCode } from "../runCommand.ts";

@@ -1,4 +1,4 @@
-import { formatColumns } from "../../core/base/columns.ts";
+import { formatColumns } from "../../core/base/format.ts";
 import { readShellConstant } from "../../core/base/shell.ts";
 import { type BackupNodes } from "./nodes.ts";
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy.ts";

@@ -1,4 +1,4 @@
-import type { ExecResult } from "../../clients/exec.ts";
+import type { ExecResult } from "../../clients/process/exec.ts";
 import {
   type SshClient,
   SSH_FAILURE_EXIT_CODE,
@@ -7,7 +7,7 @@ import {
   type SshScriptOptions,
 } from "../../clients/ssh/sshClient.ts";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
-import { sortUnique } from "../../core/base/sortUnique.ts";
+import { sortUnique } from "../../core/base/collections.ts";
 import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/backupFiles.ts";
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy.ts";
 import type { DeployedMachine } from "../../clients/pulumi/deployed.ts";

@@ -1,10 +1,10 @@
 import { type BackupNodes, queryBackupNodes, describeOmittedSharedFolders, listStoresWithBackups } from "./nodes.ts";
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import type { StackSelection } from "../shared/options.ts";
 import { type OperationWords, withOperationLock } from "../shared/withOperationLock.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 
 /** The servers that take and restore backups. */
 export interface BackupServers {

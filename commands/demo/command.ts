@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { forwardSignalsTo, silenceInterruptMessage } from "../../clients/interruption.ts";
+import { forwardSignalsTo, silenceInterruptMessage } from "../../clients/process/interruption.ts";
 import { IS_INSTALLED_PACKAGE, PACKAGE_ROOT } from "../../clients/project.ts";
 import { printAndReturnExitCode } from "../runCommand.ts";
 import type { Subcommand } from "../subcommand.ts";

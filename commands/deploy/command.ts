@@ -1,16 +1,14 @@
 import { Option } from "commander";
 import { RUNTIMES } from "../../core/tiers/app/runtimes.ts";
-import { deployRelease } from "./deployRelease.ts";
+import { deployRelease, requireRsync } from "./deployRelease.ts";
 import { DeployStepError } from "./deploySession.ts";
 import { createDeployTarget } from "./deployTarget.ts";
-import { readLocalImage } from "./readLocalImage.ts";
-import { readLocalRelease } from "./readLocalRelease.ts";
-import { requireRsync } from "./uploadRelease.ts";
+import { readLocalImage, readLocalRelease } from "./localRelease.ts";
 import { addStackOptions } from "../shared/options.ts";
 import { printAndReturnExitCode } from "../runCommand.ts";
-import { readSelectedAppServers } from "../shared/selectAppServers.ts";
+import { readSelectedAppServers } from "../shared/appServers.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
-import { addDeployKeyOptions, DEFAULT_TARGET_FILE, type DeployKeySelection, withDeployKey } from "./withDeployKey.ts";
+import { addDeployKeyOptions, DEFAULT_TARGET_FILE, type DeployKeySelection, withDeployKey } from "./deployKey.ts";
 
 const EXPORT_COMMAND = `ha-cluster deploy --export >${DEFAULT_TARGET_FILE}`;
 

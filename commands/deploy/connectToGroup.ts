@@ -1,6 +1,6 @@
-import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader.ts";
+import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/ssh/balancers/rotationReader.ts";
 import { summarizeSshErrors, SshClient, FIRST_COMMAND, SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
-import { requireSuccess, type ExecResult } from "../../clients/exec.ts";
+import { requireSuccess, type ExecResult } from "../../clients/process/exec.ts";
 import { DEPLOY_USER, type DeploySettings } from "../../core/tiers/app/deployKeys.ts";
 import { type DeployTarget, EXPORT_HINT } from "./deployTarget.ts";
 import { buildSshAccess } from "../../clients/pulumi/sshAccess.ts";

@@ -1,10 +1,10 @@
+import { exec } from "../../clients/process/exec.ts";
 import { STALE_BUILD_WARNING, stripRebuildSuffix } from "../../core/tiers/app/runningRelease.ts";
-import type { GroupConnection } from "./connectToGroup.ts";
+import type { ConnectedServer, GroupConnection } from "./connectToGroup.ts";
 import { type DeploySession, DeployStepError, withDeploySessions } from "./deploySession.ts";
 import { EXPORT_HINT } from "./deployTarget.ts";
-import type { LocalRelease } from "./readLocalRelease.ts";
+import type { LocalRelease } from "./localRelease.ts";
 import { printStep, rollOutRelease, runOnAll } from "./rollOutRelease.ts";
-import { isReleaseUploaded, uploadRelease } from "./uploadRelease.ts";
 
 /**
  * Uploads a release to all connected servers, and rolls it out.
@@ -58,4 +58,51 @@ async function installOnAll(sessions: DeploySession[], group: string, local: Loc
   throw new DeployStepError(
     "The servers received different releases. Either files changed during the upload, or a `pulumi up` has changed the build settings on only some servers.",
   );
+}
+
+const UPLOAD_TIMEOUT_MS = 3600_000;
+
+/** Makes the server's upload folder match the release, and describes what was sent. */
+export async function uploadRelease(server: ConnectedServer, release: LocalRelease): Promise<string> {
+  const stdout = await runRsync(server, release);
+  const [files = 0, bytes = 0] = [/files transferred: ([\d,]+)/, /^sent ([\d,]+) bytes/m].map((pattern) =>
+    Number(pattern.exec(stdout)?.[1]?.replaceAll(",", "") ?? 0),
+  );
+  return `uploaded ${files} changed ${files === 1 ? "file" : "files"}, ${Math.ceil(bytes / 1024)} KiB`;
+}
+
+/** Whether the server's last upload had the same files. Sends only their names and checksums. */
+async function isReleaseUploaded(server: ConnectedServer, release: LocalRelease): Promise<boolean> {
+  const statistics = await runRsync(server, release, "--dry-run");
+  return ["created files", "deleted files", "files transferred"].every((count) => statistics.includes(`${count}: 0\n`));
+}
+
+async function runRsync({ name, ssh }: ConnectedServer, release: LocalRelease, ...options: string[]): Promise<string> {
+  const args = [
+    ...options,
+    // Compare checksums, because a fresh checkout has new times on all files, and a reproducible build on none.
+    ...["--recursive", "--links", "--times", "--checksum", "--compress", "--stats"],
+    ...["--perms", "--chmod=u=rwX,go=rX,ug-s", "--delete", "--delete-excluded", "--from0", "--exclude-from=-"],
+    ...ssh.rsyncArguments(release.folder, name),
+  ];
+  const { code, stdout, stderr } = await exec("rsync", args, {
+    input: release.excludedPaths.map((path) => `${toRsyncPattern(path)}\0`).join(""),
+    env: { ...process.env, LC_ALL: "C" },
+    timeout: UPLOAD_TIMEOUT_MS,
+  });
+  if (code !== 0) throw new DeployStepError(`${name}: the upload failed:\n${stderr.trim()}`);
+  return stdout;
+}
+
+export async function requireRsync(): Promise<void> {
+  await exec("rsync", ["--version"]).catch((error: unknown) => {
+    throw new Error("Cannot run rsync on this machine. Install it, for example with: apt-get install rsync", {
+      cause: error,
+    });
+  });
+}
+
+/** Matches exactly one path. rsync treats a backslash as an escape only in a pattern that has a wildcard. */
+function toRsyncPattern(path: string): string {
+  return `/${/[*?[]/.test(path) ? path.replaceAll(/[*?[\\]/g, "\\$&") : path}`;
 }

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { setMaxListeners } from "node:events";
 import { createInterface } from "node:readline";
-import { awaitUnlessInterrupted, interruptSignal } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted, interruptSignal } from "../../clients/process/interruption.ts";
 import { summarizeSshErrors } from "../../clients/ssh/sshClient.ts";
 import { parseServerReleases, type ServerReleases } from "../../core/tiers/app/runningRelease.ts";
 import type { ConnectedServer } from "./connectToGroup.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { DEPLOY_SETTINGS_FILE, type DeploySettings } from "../../core/tiers/app/deployKeys.ts";
-import type { AppServerAccess } from "../shared/appServerAccess.ts";
+import type { AppServerAccess } from "../shared/appServers.ts";
 import { filesOf } from "../../core/state/ServerFiles.ts";
 
 // The values end up in ssh's arguments and files, so the patterns are strict.

@@ -1,4 +1,4 @@
-import { RESTORE_PEERS_HINT, type RotationReader } from "../../clients/rotationReader.ts";
+import { RESTORE_PEERS_HINT, type RotationReader } from "../../clients/ssh/balancers/rotationReader.ts";
 import { type ServerReleases, UNKNOWN_COMMIT } from "../../core/tiers/app/runningRelease.ts";
 import { type DeploySession, DeployStepError } from "./deploySession.ts";
 

@@ -1,4 +1,4 @@
-import { sortUnique } from "../../core/base/sortUnique.ts";
+import { sortUnique } from "../../core/base/collections.ts";
 import { type OutageStatistics, measureOutage } from "./traffic/gap.ts";
 import { ipFamilyOfUrl, type DrillRecord, type DrillVip, type TestWriteResults } from "./record.ts";
 import { mergeBalancerStatePeriods, type TimeSpan } from "./spans.ts";

@@ -1,5 +1,5 @@
-import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../clients/vipHolders.ts";
-import { SHOW_BACKENDS_COMMAND } from "../../clients/haproxyStats.ts";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../clients/ssh/balancers/vipHolders.ts";
+import { SHOW_BACKENDS_COMMAND } from "../../clients/ssh/balancers/haproxyStats.ts";
 import { ELECTED_WRITER_BACKEND } from "../../core/tiers/database/engines.ts";
 import type { Fleet } from "../../clients/ssh/fleet.ts";
 import type { DrillVip } from "./record.ts";

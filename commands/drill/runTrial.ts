@@ -8,7 +8,7 @@ import {
   STORAGE_RESET_SECONDS,
 } from "./faults/fault.ts";
 import type { Fleet } from "../../clients/ssh/fleet.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { type TrafficTarget, Traffic, type TrafficOptions } from "./traffic/traffic.ts";
 import { type ClusterHealth, checkClusterHealth } from "./health.ts";
 import { type BalancerStateHistory, type DrillRecord, MAX_STATE_SAMPLE_GAP_MS, type DrillVip } from "./record.ts";

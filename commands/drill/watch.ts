@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { readScript } from "../../core/push/readNodeFiles.ts";
 import type { Fleet } from "../../clients/ssh/fleet.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { parsePings, parseBalancerSamples, parseTestWriteResults, type DrillRecord } from "./record.ts";
 import { type DataServiceUnderTest, buildTestWriteScript } from "./writes.ts";
 

@@ -4,7 +4,7 @@ import {
   parseServerStatuses,
   SHOW_BACKENDS_COMMAND,
   buildShowDatabaseWriterCommand,
-} from "../../clients/haproxyStats.ts";
+} from "../../clients/ssh/balancers/haproxyStats.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import type { Daemon } from "../../core/tiers/daemon.ts";
 import { databaseBackendOf, getDatabaseEngine } from "../../core/tiers/database/engines.ts";

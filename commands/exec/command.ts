@@ -1,11 +1,16 @@
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
 import { execInApp } from "./execInApp.ts";
-import { execWithDeployKey } from "../deploy/deployRequests.ts";
+import {
+  addDeployKeyOptions,
+  type DeployKeySelection,
+  execWithDeployKey,
+  usesDeployKey,
+  withDeployKey,
+} from "../deploy/deployKey.ts";
 import { addStackOptions } from "../shared/options.ts";
-import { readSelectedAppServers } from "../shared/selectAppServers.ts";
+import { readSelectedAppServers } from "../shared/appServers.ts";
 import type { Subcommand } from "../subcommand.ts";
-import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../deploy/withDeployKey.ts";
-import { silenceInterruptMessage } from "../../clients/interruption.ts";
+import { silenceInterruptMessage } from "../../clients/process/interruption.ts";
 
 export const subcommand: Subcommand<DeployKeySelection> = {
   define: (command) =>

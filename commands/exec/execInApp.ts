@@ -2,7 +2,7 @@ import { isatty } from "node:tty";
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
 import { quoteForShell } from "../../core/base/shell.ts";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
-import type { AppServerAccess } from "../shared/appServerAccess.ts";
+import type { AppServerAccess } from "../shared/appServers.ts";
 import { getOperatorName } from "../../clients/git.ts";
 import { toShellWord } from "../../core/diff/author.ts";
 import { withSshAgent } from "../../clients/ssh/withSshAgent.ts";

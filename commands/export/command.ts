@@ -1,11 +1,14 @@
 import { lstatSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Option } from "commander";
-import { awaitUnlessInterrupted, interruptSignal, silenceInterruptMessage } from "../../clients/interruption.ts";
+import {
+  awaitUnlessInterrupted,
+  interruptSignal,
+  silenceInterruptMessage,
+} from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
-import { type ExportSelection, planExport } from "./planExport.ts";
-import { writeDumpToFile, writeDumpToStream } from "./writeDump.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { type ExportSelection, planExport, writeDumpToFile, writeDumpToStream } from "./exportDump.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 import { addStackOptions, parseSqlName, type StackSelection } from "../shared/options.ts";
 import { errorMessage } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";

@@ -5,13 +5,11 @@ import { buildPulumiEnvironment } from "../../clients/pulumi/stack.ts";
 import { readProjectFile } from "../../core/config/readStackFile.ts";
 import { listStackNames } from "../../core/config/stackFiles.ts";
 import { collectRows, type FleetRow, type StackOutcome } from "./collectRows.ts";
-import { createPatchChange } from "./createPatchChange.ts";
+import { createPatchChange, pulumiChange } from "./changes.ts";
 import { FleetMember, type FleetProject } from "./fleetMember.ts";
-import { pulumiChange } from "./pulumiChange.ts";
-import { readMemberStatus } from "./readMemberStatus.ts";
+import { readMemberStatus, verifyMember } from "./inspectMember.ts";
 import { type FleetChange, rollOutInWaves } from "./rollOutInWaves.ts";
 import { selectStacks } from "./selectStacks.ts";
-import { verifyMember } from "./verifyMember.ts";
 import { CANCELLED_MESSAGE, confirm } from "../shared/confirm.ts";
 import {
   type FleetColumns,

@@ -1,9 +1,7 @@
-import { formatColumns } from "../../core/base/columns.ts";
+import { formatColumns } from "../../core/base/format.ts";
 import type { FleetRow } from "./collectRows.ts";
-import type { MemberPatchPlan } from "./createPatchChange.ts";
-import type { MemberPreview } from "./pulumiChange.ts";
-import type { MemberStatus } from "./readMemberStatus.ts";
-import type { MemberVerification } from "./verifyMember.ts";
+import type { MemberPatchPlan, MemberPreview } from "./changes.ts";
+import type { MemberStatus, MemberVerification } from "./inspectMember.ts";
 
 /** The columns after the stack's name, by heading. An empty cell is printed as a hyphen. */
 export type FleetColumns<Outcome> = Record<string, (row: FleetRow<Outcome>) => string | number | null | undefined>;

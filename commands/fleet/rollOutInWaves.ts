@@ -1,7 +1,7 @@
-import { interruptSignal } from "../../clients/interruption.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 import { collectRows, type FleetRow, type StackOutcome } from "./collectRows.ts";
 import type { FleetMember } from "./fleetMember.ts";
-import { verifyMember } from "./verifyMember.ts";
+import { verifyMember } from "./inspectMember.ts";
 
 export interface FleetChange<Preview extends StackOutcome> {
   /** Its result is `pending` if there is something to apply, and `unchanged` if the stack is up to date. */

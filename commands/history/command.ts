@@ -1,7 +1,7 @@
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { readDeployedCluster } from "../../clients/pulumi/deployed.ts";
 import { SshPool } from "../../clients/ssh/sshPool.ts";
-import { formatColumns } from "../../core/base/columns.ts";
+import { formatColumns } from "../../core/base/format.ts";
 import { type HistoryEntry, mergeHistory, READ_HISTORY_COMMAND } from "./mergeHistory.ts";
 import {
   addStackOptions,

@@ -1,4 +1,4 @@
-import { parseLockHolder } from "../../clients/lock/lockHolder.ts";
+import { parseLockHolder } from "../../clients/ssh/lock/lockSession.ts";
 
 /** Prints a server's records, each after its file's name and a colon. */
 export const READ_HISTORY_COMMAND = `sh -c 'cd /var/lib/ha-cluster && grep -asH . operations.1 operations pushes; cd /run/ha-cluster && grep -sH . operation; :'`;

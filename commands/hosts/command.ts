@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Argument } from "commander";
 import { exportStackState } from "../../clients/pulumi/deployed.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
-import { formatColumns } from "../../core/base/columns.ts";
+import { formatColumns } from "../../core/base/format.ts";
 import { ALL_UNICAST_RANGES } from "../../core/plan/plan.ts";
 import { listHostInstallations, renderCloudInitFiles } from "../../core/hosts/render/hostInstallation.ts";
 import type { ExportedDeployment } from "../../core/state/resources.ts";

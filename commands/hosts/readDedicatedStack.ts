@@ -1,5 +1,5 @@
 import { findProjectFolder } from "../../clients/project.ts";
-import { readProgramArgs } from "../../clients/pulumi/readProgramArgs.ts";
+import { readProgramArgs } from "../../clients/pulumi/stackConfig.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { omitInapplicableDefaults } from "../../core/config/omitInapplicableDefaults.ts";
 import { formatProblems } from "../../core/config/problems.ts";

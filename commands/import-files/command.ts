@@ -1,13 +1,12 @@
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
-import { interruptSignal } from "../../clients/interruption.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { importFiles } from "./importFiles.ts";
 import { addStackOptions } from "../shared/options.ts";
-import { requireDataProtection } from "../shared/requireDataProtection.ts";
-import { type AppServerSelection, selectAppServers } from "../shared/selectAppServers.ts";
+import { openDeployedStack, requireDataProtection } from "../shared/deployedStack.ts";
+import { type AppServerSelection, selectAppServers } from "../shared/appServers.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
 
 interface ImportFilesCommandOptions extends AppServerSelection {
   overwrite?: boolean;

@@ -1,16 +1,15 @@
 import { basename, resolve } from "node:path";
 import { findImportTarget, importDump, unblockApplicationsAfterImport } from "./importDump.ts";
 import { checkDumpFile } from "./readDump.ts";
-import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
 import { confirm } from "../shared/confirm.ts";
 import { addStackOptions, type StackSelection, yesOption } from "../shared/options.ts";
-import { requireDataProtection } from "../shared/requireDataProtection.ts";
+import { openDeployedStack, requireDataProtection } from "../shared/deployedStack.ts";
 import { printAndReturnExitCode } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
 
 interface ImportCommandOptions extends StackSelection {
   database: string;

@@ -2,7 +2,7 @@ import { createReadStream, statSync } from "node:fs";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { entries as readTar } from "tar";
-import { readZipEntries, type ZipEntry } from "../../clients/readZipEntries.ts";
+import { readZipEntries, type ZipEntry } from "../../clients/releases/archives.ts";
 import { type ByteStream, convertStream, DumpFileError, peekStreamHeader, type StreamConverter } from "./byteStream.ts";
 
 const DECOMPRESSORS: (StreamConverter & { magic: RegExp })[] = [

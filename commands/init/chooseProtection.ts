@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { exec } from "../../clients/exec.ts";
+import { exec } from "../../clients/process/exec.ts";
 import { NONE } from "../../core/config/dataProtection.ts";
 import { keyPairFromSeed, SEED_BYTES } from "../../core/secrets/openssh.ts";
 import { UsageError } from "../subcommand.ts";

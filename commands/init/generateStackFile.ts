@@ -6,7 +6,7 @@ import { type CloudOffer, readCloudOffer } from "../../clients/openstack/readClo
 import { CloudSession, resolveCloudAccess } from "../../clients/openstack/session.ts";
 import { detectDebianRelease } from "../../core/base/detectDebianRelease.ts";
 import { EncryptedSecret } from "../../core/base/encrypted.ts";
-import { sortUnique } from "../../core/base/sortUnique.ts";
+import { sortUnique } from "../../core/base/collections.ts";
 import { PULUMI_CONFIG_PREFIX } from "../../core/config/engineValues.ts";
 import { formatIp, formatNetwork, nthIp, nthSubnet, parseNetwork } from "../../core/config/ip.ts";
 import { formatProblem, formatProblems } from "../../core/config/problems.ts";

@@ -1,17 +1,21 @@
 import { InvalidArgumentError, Option } from "commander";
 import { DEFAULT_LOG_LINES, printAppLogs } from "./printAppLogs.ts";
 import { describeMissingServers } from "../deploy/connectToGroup.ts";
-import { printLogsWithDeployKey } from "../deploy/deployRequests.ts";
-import { type AccessLogOptions, printAccessLogs } from "./printAccessLogs.ts";
+import {
+  addDeployKeyOptions,
+  type DeployKeySelection,
+  printLogsWithDeployKey,
+  usesDeployKey,
+  withDeployKey,
+} from "../deploy/deployKey.ts";
+import { type AccessLogOptions, printAccessLogs, selectLoggingBalancers } from "./accessLogs.ts";
 import { printSlowQueries } from "./printSlowQueries.ts";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
 import { addStackOptions } from "../shared/options.ts";
-import { readSelectedAppServers } from "../shared/selectAppServers.ts";
-import { selectLoggingBalancers } from "./selectLoggingBalancers.ts";
+import { readSelectedAppServers } from "../shared/appServers.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
-import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../deploy/withDeployKey.ts";
-import { silenceInterruptMessage } from "../../clients/interruption.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { silenceInterruptMessage } from "../../clients/process/interruption.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 
 type LogsOptions = DeployKeySelection & AccessLogOptions & { requests?: boolean; slowQueries?: boolean };
 

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from "node:util";
 import { quoteForShell } from "../../core/base/shell.ts";
 import { type LogEntry, printMergedLogs } from "./printMergedLogs.ts";
-import type { AppServerAccess } from "../shared/appServerAccess.ts";
+import type { AppServerAccess } from "../shared/appServers.ts";
 import { withSshAgent } from "../../clients/ssh/withSshAgent.ts";
 
 export interface AppLogOptions {

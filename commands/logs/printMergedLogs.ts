@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { interruptSignal } from "../../clients/interruption.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 
 export interface LogEntry {
   microseconds: number;

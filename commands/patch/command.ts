@@ -5,7 +5,7 @@ import {
   interruptSignal,
   getSignalExitCode,
   awaitUnlessInterrupted,
-} from "../../clients/interruption.ts";
+} from "../../clients/process/interruption.ts";
 import { type ServerUpdateStatus, needsPatching, REBOOT_POLICIES, type RebootPolicy } from "./facts.ts";
 import { createPatchActions, queryServerUpdateStatus } from "./actions.ts";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "./order.ts";

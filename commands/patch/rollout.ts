@@ -1,6 +1,6 @@
 import { readShellConstant } from "../../core/base/shell.ts";
-import type { ExecResult } from "../../clients/exec.ts";
-import { until } from "../../clients/poll.ts";
+import type { ExecResult } from "../../clients/process/exec.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { Role } from "../../core/plan/servers.ts";
 import { needsPatching, type RebootPolicy } from "./facts.ts";
 import { nextServerToPatch } from "./order.ts";

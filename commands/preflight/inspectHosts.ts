@@ -1,10 +1,14 @@
 import { join } from "node:path";
-import { formatEndpoint } from "../../core/config/ip.ts";
-import { readScript } from "../../core/push/readNodeFiles.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
-import { until } from "../../clients/poll.ts";
+import { formatEndpoint } from "../../core/config/ip.ts";
+import type { Plan } from "../../core/plan/plan.ts";
+import { readScript } from "../../core/push/readNodeFiles.ts";
 import type { Endpoint, HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected.ts";
 import { type VrrpCapture, type HostFacts, parseHostFacts, parseVrrpCapture } from "../../program/hosts/facts.ts";
+import type { HostFinding } from "../../program/hosts/findings.ts";
+import { checkTakeover, type TakeoverHost } from "../../program/hosts/takeover/checkTakeover.ts";
+import { readHostConfig } from "../../program/hosts/takeover/hostConfig.ts";
 import { type VrrpTestPacket, planTestPackets } from "./packets.ts";
 
 const CORE = join(import.meta.dirname, "../../core");
@@ -138,4 +142,29 @@ export interface HostInspection {
   vrrpCapture?: VrrpCapture;
   /** The backends that the host could not connect to. */
   unreachableBackends: string[];
+}
+
+/** Reports the HAProxy and keepalived rules on existing load balancers that the first deployment would drop. */
+export async function inspectTakeover(
+  fleet: SshClient,
+  plan: Plan,
+  names: readonly string[],
+  ownSecrets?: Record<string, string>,
+): Promise<HostFinding[]> {
+  const findings: HostFinding[] = [];
+  const readable: TakeoverHost[] = [];
+  for (const name of names) {
+    const config = await readHostConfig(fleet, name);
+    if (!("error" in config)) readable.push({ name, config });
+    else
+      findings.push({
+        level: "problem",
+        host: name,
+        what: `has an HAProxy or keepalived configuration that cannot be read: ${config.error}`,
+        hint: "Fix this error on the host, and run preflight again.",
+      });
+  }
+  const loss = checkTakeover(plan, readable, ownSecrets);
+  if (loss) findings.push({ level: "problem", host: loss.hosts.join(", "), what: loss.message, hint: loss.fix });
+  return findings;
 }

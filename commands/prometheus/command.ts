@@ -1,5 +1,5 @@
-import { readStackConfig } from "../../clients/pulumi/readStackConfig.ts";
-import { readClusterOutputs } from "../../clients/pulumi/readClusterOutputs.ts";
+import { readStackConfig } from "../../clients/pulumi/stackConfig.ts";
+import { readClusterOutputs } from "../../clients/ssh/fleet.ts";
 import type { ClusterSummary } from "../../core/plan/describe.ts";
 import { renderPrometheusYaml } from "../../core/tiers/monitoring/render/monitoringFiles.ts";
 import { MONITORING_PORTS } from "../../core/tiers/monitoring/monitoring.ts";

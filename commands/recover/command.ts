@@ -1,6 +1,6 @@
 import { Argument } from "commander";
 import type { Stack } from "../../clients/pulumi/stack.ts";
-import { adviseAfterRecovery } from "./adviseAfterRecovery.ts";
+import { adviseAfterRecovery } from "./advice.ts";
 import { recoverDatabase, RecoveryRefusedError } from "./database.ts";
 import { recoverStackState } from "./run.ts";
 import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";

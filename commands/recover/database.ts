@@ -4,7 +4,7 @@ import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.
 import type { DeployedMachine } from "../../clients/pulumi/deployed.ts";
 import { detectWitnessDaemon } from "../../core/tiers/database/witness.ts";
 import { type SshClient, SSH_FAILURE_EXIT_CODE, FIRST_COMMAND, LONG_COMMAND } from "../../clients/ssh/sshClient.ts";
-import type { ExecResult } from "../../clients/exec.ts";
+import type { ExecResult } from "../../clients/process/exec.ts";
 import { filesOf } from "../../core/state/ServerFiles.ts";
 
 type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server" | "isDedicatedHost">;

@@ -1,6 +1,9 @@
 import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { createServer } from "node:net";
 import { hostname, userInfo } from "node:os";
+import type { Stack } from "../../clients/pulumi/stack.ts";
 
 /** A stack lock, as reported by a self-managed Pulumi backend (a local directory or an object store). */
 export interface StackLock {
@@ -66,7 +69,7 @@ export function inspectLocalProcesses(platform = process.platform): LocalProcess
   return {
     host: hostname(),
     user: userInfo().username,
-    // Only Linux has the mutex in recoveryLock.ts, which makes it safe to remove a stale lock without --unlock.
+    // Only Linux has the mutex of acquireRecoveryLock, which makes it safe to remove a stale lock without --unlock.
     areAllProcessesVisible: platform === "linux" && readPidNamespace() === ROOT_PID_NAMESPACE,
     engines: platform === "linux" ? listEnginesFromProc() : listEnginesFromPs(),
   };
@@ -140,4 +143,31 @@ export function describeStackLock(
   return holder === "another"
     ? `${prefix}, but the Pulumi process with that PID started later. If it is not working on this stack, rerun this command with --unlock.`
     : `${prefix}, and that process cannot be checked from here. If \`ps -p ${pid}\` on ${host} shows no Pulumi process, rerun this command with --unlock.`;
+}
+
+/**
+ * Prevents concurrent recoveries of a stack on this machine. Both would see the same stale Pulumi lock, and the second
+ * would then remove the lock that the first had just taken.
+ *
+ * The mutex is a Linux abstract socket, which is released however the process ends. Other systems need none: they
+ * have no /proc to detect a stale lock with, so a lock is only removed there with --unlock.
+ *
+ * @returns a function that releases the mutex
+ * @throws if another recovery of the stack is running on this machine
+ */
+export function acquireRecoveryLock({ options, env }: Stack): Promise<() => void> {
+  const stackKey = `${env["PULUMI_BACKEND_URL"] ?? ""} ${options.name}`;
+  const path = `\0ha-cluster-recover-${createHash("sha256").update(stackKey).digest("hex")}`;
+  return new Promise((resolve, reject) => {
+    const server = createServer();
+    server.unref();
+    server.once("error", ({ code }: NodeJS.ErrnoException) => {
+      if (code === "EADDRINUSE")
+        reject(
+          new Error(`Another \`ha-cluster recover\` is running for stack ${options.name}. Wait for it to finish.`),
+        );
+      else resolve(() => undefined);
+    });
+    server.listen(path, () => resolve(() => server.close()));
+  });
 }

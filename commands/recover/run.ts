@@ -1,4 +1,4 @@
-import { interruptSignal } from "../../clients/interruption.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { ADOPTED_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata.ts";
 import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session.ts";
@@ -11,7 +11,7 @@ import {
   type ExportedDeployment,
   type StateResource,
 } from "../../core/state/resources.ts";
-import { acquireRecoveryLock } from "./recoveryLock.ts";
+import { acquireRecoveryLock, checkLockHolder, describeStackLock, parseStackLocks } from "./lock.ts";
 import { removeEmptyAttributesFiles } from "./backend.ts";
 import {
   assertStateMatchesCloud,
@@ -21,7 +21,6 @@ import {
   listUntrackedResources,
 } from "./decide.ts";
 import { readInventory } from "./inventory.ts";
-import { checkLockHolder, parseStackLocks, describeStackLock } from "./lock.ts";
 import { RESOURCE_MATCHERS } from "./match.ts";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
 import { importCloudResourcesIntoState, MAX_RESOURCE_IMPORT_ROUNDS } from "./findInCloud.ts";

@@ -5,7 +5,7 @@ import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { requireDatabaseCluster } from "../../core/tiers/database/cluster.ts";
 import { listGroupAccountNames } from "../../core/tiers/database/users/groupAccounts.ts";
-import { readStackConfig } from "../../clients/pulumi/readStackConfig.ts";
+import { readStackConfig } from "../../clients/pulumi/stackConfig.ts";
 import { validateAndPlan } from "../../core/plan/load.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import { rootSecretFingerprintOf, type SecretVersion, formatSecretVersion } from "../../core/plan/versions.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { interruptSignal } from "../../clients/interruption.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 import type { CloudSession } from "../../clients/openstack/session.ts";
 import { type CloudInventory, readInventory, type ListedNovaServer } from "./inventory.ts";
 import type { ExportedDeployment } from "../../core/state/resources.ts";

@@ -1,6 +1,6 @@
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
-import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption.ts";
-import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader.ts";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
+import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/ssh/balancers/rotationReader.ts";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
 import {
   type ReleaseOrigin,
@@ -11,14 +11,19 @@ import {
 } from "../../core/tiers/app/runningRelease.ts";
 import { type DeployedMachine, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { describeMissingServers } from "../deploy/connectToGroup.ts";
-import { listWithDeployKey } from "../deploy/deployRequests.ts";
+import {
+  addDeployKeyOptions,
+  type DeployKeySelection,
+  listWithDeployKey,
+  usesDeployKey,
+  withDeployKey,
+} from "../deploy/deployKey.ts";
 import { DeployStepError, withDeploySessions } from "../deploy/deploySession.ts";
 import { completeRollout, type RolloutServer } from "../deploy/rollOutRelease.ts";
 import { formatReleasesJson } from "../shared/jsonOutput.ts";
 import { addStackOptions, jsonOption, openSelectedStack } from "../shared/options.ts";
 import { printAndReturnExitCode } from "../runCommand.ts";
 import type { Subcommand } from "../subcommand.ts";
-import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../deploy/withDeployKey.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
 import { getAppGroupName } from "../../core/state/ServerFiles.ts";
 

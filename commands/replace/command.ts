@@ -1,6 +1,5 @@
 import { formatVerifyTable } from "../verify/report.ts";
-import { createServerDrainActions } from "../server/actions.ts";
-import { syncDrainedServersAfterReplace } from "../server/drain.ts";
+import { createServerDrainActions, syncDrainedServersAfterReplace } from "../server/drain.ts";
 import {
   findReplacementTarget,
   checkReplacementSafety,

@@ -1,6 +1,6 @@
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
 import { readDeploymentAuthor } from "../../clients/git.ts";
-import type { ExecOptions } from "../../clients/exec.ts";
+import type { ExecOptions } from "../../clients/process/exec.ts";
 import { readProjectFile } from "../../core/config/readStackFile.ts";
 import { getStackFilePath } from "../../core/config/stackFiles.ts";
 import { findProjectFolder } from "../../clients/project.ts";

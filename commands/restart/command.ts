@@ -1,17 +1,17 @@
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
-import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/rotationReader.ts";
+import { RotationReader, SHOW_ROTATION_COMMAND } from "../../clients/ssh/balancers/rotationReader.ts";
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
 import { type RestartableServer, restartServers } from "./restartServers.ts";
 import { describeMissingServers } from "../deploy/connectToGroup.ts";
 import { DeployStepError, withDeploySessions } from "../deploy/deploySession.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 import { addStackOptions } from "../shared/options.ts";
 import { printAndReturnExitCode } from "../runCommand.ts";
-import { selectAppServers } from "../shared/selectAppServers.ts";
+import { selectAppServers } from "../shared/appServers.ts";
 import type { Subcommand } from "../subcommand.ts";
-import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../deploy/withDeployKey.ts";
+import { addDeployKeyOptions, type DeployKeySelection, usesDeployKey, withDeployKey } from "../deploy/deployKey.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
 
 interface RestartOptions extends DeployKeySelection {

@@ -1,5 +1,5 @@
-import { interruptSignal } from "../../clients/interruption.ts";
-import { RESTORE_PEERS_HINT, type RotationReader } from "../../clients/rotationReader.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
+import { RESTORE_PEERS_HINT, type RotationReader } from "../../clients/ssh/balancers/rotationReader.ts";
 import { DeployStepError } from "../deploy/deploySession.ts";
 
 export interface RestartableServer {

@@ -1,12 +1,11 @@
 import { type BackupSnapshot, getBackupStoreName, formatUtc } from "../backup/list.ts";
-import { parseRecoveryTime } from "./parseRecoveryTime.ts";
+import { parseRecoveryTime, RestoreSelectionError, selectRestoreSource } from "./selectRestoreSource.ts";
 import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../backup/nodes.ts";
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy.ts";
 import type { RecoveryTarget } from "../backup/pointInTime.ts";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "./restore.ts";
 import { chooseBootstrapNode, type PhysicalRestoreSource, restorePhysicalBackup } from "./restorePhysical.ts";
-import { RestoreSelectionError, selectRestoreSource } from "./selectRestoreSource.ts";
-import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
 import { CANCELLED_MESSAGE, confirm } from "../shared/confirm.ts";
 import { addStackOptions, type StackSelection, yesOption } from "../shared/options.ts";

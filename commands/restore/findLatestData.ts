@@ -1,4 +1,4 @@
-import { formatColumns } from "../../core/base/columns.ts";
+import { formatColumns } from "../../core/base/format.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
 import {
   type BackupSnapshot,

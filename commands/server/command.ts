@@ -1,9 +1,8 @@
 import { Argument } from "commander";
 import { toShellWord } from "../../core/diff/author.ts";
 import { getOperatorName } from "../../clients/git.ts";
-import { interruptSignal, awaitUnlessInterrupted } from "../../clients/interruption.ts";
-import { createServerDrainActions } from "./actions.ts";
-import { drainServers, queryBackendStatesByBalancer, returnToRotation } from "./drain.ts";
+import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
+import { createServerDrainActions, drainServers, queryBackendStatesByBalancer, returnToRotation } from "./drain.ts";
 import { resolveDrainTargetServer } from "./findServer.ts";
 import {
   listReachableBalancers,
@@ -17,7 +16,7 @@ import { addStackOptions, jsonOption, createMinimumNumberParser, type StackSelec
 import { printAndReturnExitCode } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 
 interface ServerOptions extends StackSelection {
   seconds: number;

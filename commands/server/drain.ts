@@ -1,6 +1,15 @@
-import type { ExecResult } from "../../clients/exec.ts";
-import { until } from "../../clients/poll.ts";
-import { type DrainRecord, isUp, type RotationState, parseRotationState } from "../../clients/rotationState.ts";
+import type { ExecResult } from "../../clients/process/exec.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
+import { until } from "../../clients/process/poll.ts";
+import type { DeployedCluster } from "../../clients/pulumi/deployed.ts";
+import {
+  type DrainRecord,
+  isUp,
+  type RotationState,
+  parseRotationState,
+} from "../../clients/ssh/balancers/rotationState.ts";
+import type { SshClient } from "../../clients/ssh/sshClient.ts";
+import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
 import {
   listReachableBalancers,
   formatServerCommand,
@@ -267,7 +276,7 @@ async function pollUntilNoBackendProblems(
 }
 
 /** Merges the reachable load balancers' lists of drained servers, with one entry per server. */
-export function collectDrainRecords(states: BackendStatesByBalancer): DrainRecord[] {
+function collectDrainRecords(states: BackendStatesByBalancer): DrainRecord[] {
   return [
     ...new Map(
       listReachableBalancers(states).flatMap(([, { drained }]) => drained.map((each) => [each.server, each])),
@@ -296,4 +305,22 @@ export async function syncDrainedServersAfterReplace(
   actions.log(`${name} was ${describeDrainRecord(staleRecord)}. Putting its replacement into rotation.`);
   for (const [each, cause] of await runOnBalancers(actions.balancers, `ready ${name}`, actions))
     actions.log(`${each}: ${cause}`);
+}
+
+/** The time limit for one `rotation.sh` call. Must exceed the script's wait for a deployment in progress. */
+const DRAIN_SCRIPT_TIMEOUT_SECONDS = 150;
+
+/** Creates the actions that run `rotation.sh` on the stack's load balancers over SSH. */
+export function createServerDrainActions(
+  fleet: SshClient,
+  { machines }: Pick<DeployedCluster, "machines">,
+  log: ServerDrainActions["log"],
+): ServerDrainActions {
+  return {
+    balancers: machines.filter(({ role }) => role === "load-balancer").map(({ name }) => name),
+    runRotationScript: (balancer, args) =>
+      fleet.run(balancer, `${SERVER_SCRIPTS_DIR}/rotation.sh ${args}`, { seconds: DRAIN_SCRIPT_TIMEOUT_SECONDS }),
+    log,
+    signal: interruptSignal,
+  };
 }

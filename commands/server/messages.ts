@@ -1,5 +1,10 @@
-import { formatColumns } from "../../core/base/columns.ts";
-import { type DrainRecord, isUp, type BackendServerStatus, type RotationState } from "../../clients/rotationState.ts";
+import { formatColumns } from "../../core/base/format.ts";
+import {
+  type DrainRecord,
+  isUp,
+  type BackendServerStatus,
+  type RotationState,
+} from "../../clients/ssh/balancers/rotationState.ts";
 import { isWriterBackend } from "../../core/tiers/store/stores.ts";
 
 /** The backend server states by load balancer name, or an error message if that load balancer could not be queried. */

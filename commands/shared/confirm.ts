@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline/promises";
-import { interruptSignal } from "../../clients/interruption.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 
 export const CANCELLED_MESSAGE = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
 

@@ -1,5 +1,5 @@
-import { awaitUnlessInterrupted, interruptSignal } from "../../clients/interruption.ts";
-import { ClusterLockedError, OperationLock } from "../../clients/lock/operationLock.ts";
+import { awaitUnlessInterrupted, interruptSignal } from "../../clients/process/interruption.ts";
+import { ClusterLockedError, OperationLock } from "../../clients/ssh/lock/operationLock.ts";
 import type { DeployedCluster } from "../../clients/pulumi/deployed.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";

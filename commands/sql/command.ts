@@ -1,10 +1,9 @@
 import { InvalidArgumentError, Option } from "commander";
-import { silenceInterruptMessage } from "../../clients/interruption.ts";
+import { silenceInterruptMessage } from "../../clients/process/interruption.ts";
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
-import { openDatabaseTunnel } from "./openDatabaseTunnel.ts";
-import { openSqlClient, type SqlLogin } from "./openSqlClient.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { openDatabaseTunnel, openSqlClient, type SqlLogin } from "./databaseAccess.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 import { addStackOptions, parseSqlName, type StackSelection } from "../shared/options.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 

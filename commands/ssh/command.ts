@@ -2,8 +2,8 @@ import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
 import { addStackOptions, type StackSelection } from "../shared/options.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { withSshAgent } from "../../clients/ssh/withSshAgent.ts";
-import { silenceInterruptMessage } from "../../clients/interruption.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { silenceInterruptMessage } from "../../clients/process/interruption.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 
 interface SshOptions extends StackSelection {
   tty?: boolean;

@@ -1,5 +1,5 @@
 import { writeFileSync } from "node:fs";
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { findMonitoring } from "../alerts/monitoringAccess.ts";
 import { readAlerts } from "../alerts/readAlerts.ts";
@@ -10,7 +10,7 @@ import { formatStatus, listStatusSections } from "./formatStatus.ts";
 import { addStackOptions, jsonOption, type StackSelection } from "../shared/options.ts";
 import { errorMessage } from "../runCommand.ts";
 import type { Subcommand } from "../subcommand.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 
 interface StatusOptions extends StackSelection {
   json?: boolean;

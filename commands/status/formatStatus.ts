@@ -1,6 +1,5 @@
-import { describeLockHolder } from "../../clients/lock/lockHolder.ts";
-import { formatColumns } from "../../core/base/columns.ts";
-import { formatUtcMinute } from "../../core/base/formatUtcMinute.ts";
+import { describeLockHolder } from "../../clients/ssh/lock/lockSession.ts";
+import { formatColumns, formatUtcMinute } from "../../core/base/format.ts";
 import type { StatusSection } from "./page/renderStatusPage.ts";
 import {
   type BackendStatus,

@@ -1,7 +1,7 @@
-import { buildShowDatabaseWriterCommand } from "../../clients/haproxyStats.ts";
+import { buildShowDatabaseWriterCommand } from "../../clients/ssh/balancers/haproxyStats.ts";
 import { checkAcmeCertificates } from "../verify/checks/acme.ts";
-import { type LockHolder, parseLockHolder } from "../../clients/lock/lockHolder.ts";
-import { holdsVip } from "../../clients/vipHolders.ts";
+import { type LockHolder, parseLockHolder } from "../../clients/ssh/lock/lockSession.ts";
+import { holdsVip } from "../../clients/ssh/balancers/vipHolders.ts";
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import type { DeployedCluster } from "../../clients/pulumi/deployed.ts";
 import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";

@@ -1,6 +1,5 @@
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
-import { describeLockHolder, parseLockHolder } from "../../clients/lock/lockHolder.ts";
-import { LOCK_SCRIPT } from "../../clients/lock/lockSession.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
+import { describeLockHolder, LOCK_SCRIPT, parseLockHolder } from "../../clients/ssh/lock/lockSession.ts";
 import { readDeployedCluster } from "../../clients/pulumi/deployed.ts";
 import { SshPool } from "../../clients/ssh/sshPool.ts";
 import { CANCELLED_MESSAGE, confirm } from "../shared/confirm.ts";

@@ -1,4 +1,4 @@
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { Nova } from "../../clients/openstack/nova.ts";
 import { openCloudSessionForStack } from "../../clients/openstack/session.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
@@ -6,7 +6,7 @@ import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.
 import { rollBackUpgrade, type UpgradeActions, upgradeDatabase } from "./upgradeDatabase.ts";
 import { queryUpgradeNodes } from "./upgradeNodes.ts";
 import { confirm } from "../shared/confirm.ts";
-import { openDeployedStack } from "../shared/openDeployedStack.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
 import { addStackOptions, type StackSelection, yesOption } from "../shared/options.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";

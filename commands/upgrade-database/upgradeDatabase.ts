@@ -1,4 +1,4 @@
-import { awaitUnlessInterrupted } from "../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { runStepOnAll, type UpgradeNode, type UpgradeNodes, versionOf } from "./upgradeNodes.ts";
 
 export interface UpgradeActions {

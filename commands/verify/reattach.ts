@@ -1,5 +1,5 @@
-import { interruptSignal } from "../../clients/interruption.ts";
-import { until } from "../../clients/poll.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { type DeployedMachine, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { openCloudSessionForStack } from "../../clients/openstack/session.ts";

@@ -1,5 +1,5 @@
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
-import type { ExecOptions } from "../../clients/exec.ts";
+import type { ExecOptions } from "../../clients/process/exec.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { SYSTEMD_ACTIVE_STATE } from "./checks/daemons.ts";
 import { describePlannedServerActions, listPlannedServerActions, checkRepairSafety } from "./consequences.ts";

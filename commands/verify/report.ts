@@ -1,4 +1,4 @@
-import { formatColumns } from "../../core/base/columns.ts";
+import { formatColumns } from "../../core/base/format.ts";
 import { formatAuthor } from "../../core/diff/author.ts";
 import { getCertificateExpiries } from "./checks/certificates.ts";
 import { getLastTestRestores } from "./checks/testRestores.ts";

@@ -1,16 +1,15 @@
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import { checkAcmeCertificates } from "./checks/acme.ts";
-import { interruptSignal } from "../../clients/interruption.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { WrongCloudError } from "../recover/decide.ts";
-import { listPendingRecoverySteps } from "../recover/pendingRecovery.ts";
+import { listPendingRecoverySteps } from "../recover/advice.ts";
 import { checkBackups } from "./checks/backups.ts";
 import { checkJobConnections, checkLastJobRuns } from "./checks/jobs.ts";
 import { checkSingletonWorkers, checkWorkers } from "./checks/workers.ts";
-import { checkPages } from "./checks/pages.ts";
+import { checkPages, checkUrlResponses, findCertificateForUrl } from "./checks/endpoints.ts";
 import { checkAntiAffinity, checkBootVolumeZones } from "./checks/placement.ts";
-import { checkPrimaryKeys } from "./checks/primaryKeys.ts";
-import { checkSchemas } from "./checks/schemas.ts";
+import { checkPrimaryKeys, checkSchemas } from "./checks/tables.ts";
 import { checkTestRestores } from "./checks/testRestores.ts";
 import { checkCertificates } from "./checks/certificates.ts";
 import {
@@ -25,7 +24,6 @@ import { checkDaemons } from "./checks/daemons.ts";
 import { checkDeployedFiles, checkUnfinishedDeploymentSteps } from "./checks/files.ts";
 import { type BrokenServer, detectWholeServerFault, createUnreachableFinding } from "./checks/machines.ts";
 import { checkConntrackUsage, checkFirewall, checkHaproxyListeners, checkNetwork } from "./checks/network.ts";
-import { findCertificateForUrl, checkUrlResponses } from "./checks/endpoints.ts";
 import {
   checkNeutronPorts,
   listDisconnectedServers,

@@ -1,5 +1,8 @@
+import { join } from "node:path";
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
+import { findInternalSubnet, internalGatewayOf, parseNetworkOrThrow } from "../../core/plan/addresses.ts";
+import type { CloudPlan } from "../../core/plan/plan.ts";
 import {
   BOOT_VOLUME_METADATA_KEYS,
   CUSTOMER_METADATA_KEY,
@@ -7,13 +10,12 @@ import {
   resourceDescriptionPrefix,
   clusterOwnerLabel,
 } from "../../core/plan/serverMetadata.ts";
-import type { CloudPlan } from "../../core/plan/plan.ts";
 import type { Server } from "../../core/plan/servers.ts";
-import { sshFingerprint, type KeyPair } from "../../core/secrets/openssh.ts";
-import { firstBootNetworkCommand } from "./firstBootNetworkCommand.ts";
-import { NEUTRON_TIMEOUTS } from "./timeouts.ts";
-import { formatSshUserAndKeyVersions } from "../../core/state/login.ts";
+import { readScript } from "../../core/push/readNodeFiles.ts";
 import { describeCloudInitLogin } from "../../core/push/render/describeCloudInitLogin.ts";
+import { sshFingerprint, type KeyPair } from "../../core/secrets/openssh.ts";
+import { formatSshUserAndKeyVersions } from "../../core/state/login.ts";
+import { NEUTRON_TIMEOUTS } from "./timeouts.ts";
 
 interface NovaServerArgs {
   plan: CloudPlan;
@@ -190,4 +192,30 @@ function renderUserData({ hostKey, user, publicKey }: NovaServerArgs, networkCom
     ssh_genkeytypes: [hostKey.kind],
     ssh_keys: { [`${hostKey.kind}_private`]: hostKey.privateKey, [`${hostKey.kind}_public`]: hostKey.publicKey },
   })}\n`;
+}
+
+const SCRIPT_NAME = "first-boot-network.sh";
+
+/**
+ * Returns the command that completes a new server's network configuration. Nova's network data lacks the interface
+ * names, the other internal subnets and the internal gateway. It also lacks the MTU if a subnet uses DHCP or SLAAC.
+ *
+ * @param interfaces the server's network interfaces; the internal interface is last
+ */
+function firstBootNetworkCommand(
+  { internal }: CloudPlan,
+  server: Server,
+  interfaces: readonly { macAddress: string; name: string; mtu: number }[],
+): string[] {
+  const withPrefixOf = (cidr: string): string => `${server.internal}/${parseNetworkOrThrow(cidr).prefixLength}`;
+  return [
+    "sh",
+    "-c",
+    readScript(join(import.meta.dirname, "../../core/push/on-demand", SCRIPT_NAME)),
+    SCRIPT_NAME,
+    withPrefixOf(findInternalSubnet(internal, server.internal)),
+    withPrefixOf(internal.cidr),
+    server.role === "load-balancer" ? "-" : internalGatewayOf({ internal }),
+    ...interfaces.flatMap(({ macAddress, name, mtu }) => [macAddress, name, String(mtu)]),
+  ];
 }

@@ -34,7 +34,7 @@ import { normalizeReleasePath, pickAppOptions } from "../tiers/app/options.ts";
 import { isJarRelease, RELEASE_JAR_NAME } from "../tiers/app/release.ts";
 import { isDnsName } from "./addresses.ts";
 import { type BackendOptions, backendOptionsSchema } from "../tiers/balancer/schema/haproxy.ts";
-import { sortUnique } from "../base/sortUnique.ts";
+import { sortUnique } from "../base/collections.ts";
 
 /**
  * Builds the spec from a valid stack file: applies the defaults that depend on other keys, normalizes addresses and

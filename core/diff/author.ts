@@ -1,7 +1,7 @@
-import { stripControlCharacters } from "../base/stripControlCharacters.ts";
+import { stripControlCharacters } from "../base/format.ts";
 import type { Deployed } from "../state/deployed.ts";
 import type { RunAuthor } from "../state/inventory.ts";
-import { mapValues } from "../base/records.ts";
+import { mapValues } from "../base/collections.ts";
 
 export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): string {
   const parts = [

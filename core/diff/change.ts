@@ -21,7 +21,7 @@ import { listIrreplaceableResources } from "./irreplaceable.ts";
 import type { MatchedServers, PlannedAndDeployedServer } from "./matched.ts";
 import { computePushTrigger, REMOVAL_REASON } from "../state/pushTriggers.ts";
 import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../state/login.ts";
-import { mapValues } from "../base/records.ts";
+import { mapValues } from "../base/collections.ts";
 import { type OneTimeStep, planOneTimeStep } from "./oneTimeStep.ts";
 import { type PermissionStatus, sortOutPermissions } from "./permissions.ts";
 import { hasCloud, ownsServers } from "../base/machineSources.ts";

@@ -1,4 +1,4 @@
-import { sortUnique } from "../base/sortUnique.ts";
+import { sortUnique } from "../base/collections.ts";
 import type { Problem } from "../config/problems.ts";
 import { formatKeyPath } from "../config/schema/messages.ts";
 import type { Spec } from "../config/spec.ts";

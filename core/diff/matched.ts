@@ -1,6 +1,6 @@
 import type { PlannedServer } from "../plan/plan.ts";
 import type { DeployedServer } from "../state/deployed.ts";
-import { mapValues } from "../base/records.ts";
+import { mapValues } from "../base/collections.ts";
 
 /** A server that is both in the plan and in the state. */
 export interface PlannedAndDeployedServer {

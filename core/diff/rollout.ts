@@ -14,7 +14,7 @@ import { getStoreNameOfServer } from "../tiers/store/stores.ts";
 import { renderTemporaryBundle } from "./transitions.ts";
 import { jumpHostDatacenterOf } from "../plan/servers.ts";
 import { selectSecretVersionsToRecord, type RolloutRecord, type RolloutStep } from "../state/rolloutRecord.ts";
-import { omitUndefined } from "../base/records.ts";
+import { omitUndefined } from "../base/collections.ts";
 
 /**
  * Whether roles must be updated one after another instead of in parallel. That is the case when a server will be

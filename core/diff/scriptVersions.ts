@@ -1,4 +1,4 @@
-import { sortUnique } from "../base/sortUnique.ts";
+import { sortUnique } from "../base/collections.ts";
 import { type Plan, listServers, serverSoftwareOf } from "../plan/plan.ts";
 import { groupBy } from "../plan/lint/report.ts";
 import { type ScriptsWithRoles, selectScriptsForRole, computeScriptsVersion } from "../push/render/scripts.ts";

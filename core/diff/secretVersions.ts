@@ -1,7 +1,7 @@
 import type { SecretVersion, PlannedSecretVersions } from "../plan/versions.ts";
 import type { Deployed, PasswordRotationStep, LastRollout, ActiveSecretVersions } from "../state/deployed.ts";
 import { withInitialVersions } from "../state/legacy/olderRecords.ts";
-import { mapValues } from "../base/records.ts";
+import { mapValues } from "../base/collections.ts";
 import { planOneTimeStep } from "./oneTimeStep.ts";
 
 /**

@@ -5,7 +5,7 @@ import { type Plan, listServers } from "./plan.ts";
 import type { SshLogin } from "../hosts/hosts.ts";
 import { type AppServer, jumpHostDatacenterOf, type Server } from "./servers.ts";
 import { getStoreDefinition } from "../tiers/store/stores.ts";
-import { omitUndefined } from "../base/records.ts";
+import { omitUndefined } from "../base/collections.ts";
 
 /** The summary of a cluster for operators: its addresses, its servers, and how to log in to them. */
 export interface ClusterSummary {

@@ -1,5 +1,5 @@
 import type { Role } from "../plan/servers.ts";
-import { omitUndefined } from "../base/records.ts";
+import { omitUndefined } from "../base/collections.ts";
 
 /*
  * A remote Command's connection is encrypted in the state, and Pulumi reruns a Command only when its text changes. So

@@ -29,7 +29,7 @@ import {
 } from "./resources.ts";
 import type { DeployedInventory, DeployedMachine, RecordedSshConnection } from "./inventory.ts";
 import { parseLegacyScripts } from "./legacy/olderRecords.ts";
-import { mapValues, omitUndefined } from "../base/records.ts";
+import { mapValues, omitUndefined } from "../base/collections.ts";
 import { parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
 
 /**

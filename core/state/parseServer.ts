@@ -14,7 +14,7 @@ import { type StateResource, INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE } fro
 import type { DeployedMachine } from "./inventory.ts";
 import { includesPushEvent, REMOVAL_REASON } from "./pushTriggers.ts";
 import { hasLegacyDecommissionScript } from "./legacy/olderRecords.ts";
-import { omitUndefined } from "../base/records.ts";
+import { omitUndefined } from "../base/collections.ts";
 import { type DedicatedHostRecord, parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
 import { type Role } from "../plan/servers.ts";
 

@@ -1,4 +1,4 @@
-import { sortUnique } from "../base/sortUnique.ts";
+import { mapValues, omitUndefined, sortUnique } from "../base/collections.ts";
 import { INCOMPLETE_RECOVERY_MARKER } from "../plan/serverMetadata.ts";
 import type { Role } from "../plan/servers.ts";
 import type { RecordedReleases } from "../tiers/app/release.ts";
@@ -30,7 +30,6 @@ import { listPossiblyDeployedConfigs } from "./listPossiblyDeployedConfigs.ts";
 import { includesPushEvent } from "./pushTriggers.ts";
 import { readLegacyPublicKey, readLegacySshUser, readLegacyRollout } from "./legacy/olderRecords.ts";
 import { expandBundle, extractSharedFileContents } from "../push/render/bundle.ts";
-import { mapValues, omitUndefined } from "../base/records.ts";
 import { parseDedicatedCluster } from "../hosts/state/parseDedicatedHosts.ts";
 
 /** Parses the resources of a Pulumi state. If secrets stay encrypted, only secret files and SSH access are missing. */

@@ -2,7 +2,7 @@ import type { DeployedStep } from "./deployed.ts";
 import { readInput } from "./StateIndex.ts";
 import { type StateResource, unwrapSecrets } from "./resources.ts";
 import { parseCommandText, withTrigger } from "./commandText.ts";
-import { omitUndefined } from "../base/records.ts";
+import { omitUndefined } from "../base/collections.ts";
 import { changedFiles } from "../push/render/bundle.ts";
 
 export function parseStep(command: StateResource | undefined): DeployedStep {

@@ -3,7 +3,7 @@ import type { Deployed, LastRollout, ActiveSecretVersions, Permissions } from ".
 import { includesPushEvent, rerunReasonAfterInterruption } from "./pushTriggers.ts";
 import { withInitialVersions } from "./legacy/olderRecords.ts";
 import { diffBundles, applyBundleDiff } from "../push/render/bundle.ts";
-import { mapValues, omitUndefined } from "../base/records.ts";
+import { mapValues, omitUndefined } from "../base/collections.ts";
 
 /**
  * The record of planned server updates that `pulumi up` saves in the state before it changes anything. The property

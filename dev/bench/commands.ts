@@ -1,9 +1,9 @@
 import "../harness/isolateEnvironment.ts";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { exec } from "../../clients/exec.ts";
+import { exec } from "../../clients/process/exec.ts";
 import { ROOT } from "../harness/lab/paths.ts";
-import { createPrivateFolder } from "../../clients/privateFolder.ts";
+import { createPrivateFolder } from "../../clients/process/privateFolder.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { ensureDeployed } from "../../test/cloud/harness/ensureDeployed.ts";
 import { STACK_NAME, stackFile } from "../../test/cloud/harness/support.ts";

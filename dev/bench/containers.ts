@@ -1,6 +1,6 @@
 import "../harness/isolateEnvironment.ts";
 import { parseArgs } from "node:util";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 import { REGISTRY_DATABASE_URL, RegistrySite } from "../../test/machines/containers/registrySite.ts";
 import { APP_GROUP } from "../../test/machines/harness/apps.ts";
 import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../../test/machines/harness/appUnderTest.ts";

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createSync as createTar } from "tar";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 import { ROOT } from "../harness/lab/paths.ts";
-import { createPrivateFolder } from "../../clients/privateFolder.ts";
+import { createPrivateFolder } from "../../clients/process/privateFolder.ts";
 import { requestFromClient } from "../harness/http.ts";
 import { removeLeftovers } from "../../test/cloud/harness/leftovers.ts";
 import { cluster, lab, openTestStack, runCliOrFail, STACK_NAME, stackFile } from "../../test/cloud/harness/support.ts";
@@ -107,7 +107,7 @@ async function compareBytes(): Promise<void> {
     await site.boot();
     await measureRelease("one");
     const received = await measureRelease("two");
-    // The archive that `pulumi up` uploads to each server; see clients/readReleases.ts.
+    // The archive that `pulumi up` uploads to each server; see clients/releases/readReleases.ts.
     const file = join(folder, "release.tar.gz");
     createTar({ file, cwd: shop, gzip: { level: 1 }, portable: true }, ["."]);
     printComparison("KiB", statSync(file).size / 1024, received / 1024);

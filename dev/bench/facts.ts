@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { cpus, loadavg, totalmem } from "node:os";
 import { ROOT } from "../harness/lab/paths.ts";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 
 /** Describes the hardware, system load and software versions that affect the results. */
 export async function describeBenchmarkEnvironment(): Promise<Record<string, string>> {

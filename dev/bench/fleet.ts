@@ -3,7 +3,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createPrivateFolder } from "../../clients/privateFolder.ts";
+import { createPrivateFolder } from "../../clients/process/privateFolder.ts";
 import { PACKAGE_ROOT } from "../../clients/project.ts";
 import { stubFleet } from "../harness/stubFleet.ts";
 

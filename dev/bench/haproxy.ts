@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { execOrThrow } from "../../clients/exec.ts";
-import { until } from "../../clients/poll.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
+import { until } from "../../clients/process/poll.ts";
 import { ACCESS_LOG_PORT } from "../../core/tiers/balancer/plan/accessLog.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";

@@ -6,7 +6,7 @@ import { temporaryFolder } from "../../test/support/folder.ts";
 import { ROOT } from "../harness/lab/paths.ts";
 import { StackFile } from "../harness/stackFile.ts";
 import { readNodeFiles } from "../../core/push/readNodeFiles.ts";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 import { validateAndPlan } from "../../core/plan/load.ts";
 import { type MinMedianMax, computeMinMedianMax } from "./report.ts";
 import { scaleStackFile } from "./stack.ts";

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import { APPLICATIONS } from "../../test/machines/serving/harness/applications.ts";
 import { type ClusterSettings, renderCluster } from "../../test/machines/serving/harness/renderCluster.ts";

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { UpgradeSite } from "../../test/machines/debian-13/UpgradeSite.ts";
 import { assertDone } from "../../test/machines/harness/databases.ts";
 import { Site } from "../../test/machines/harness/site.ts";

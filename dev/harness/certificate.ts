@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { parse } from "yaml";
 

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../clients/vipHolders.ts";
-import type { SampleAppResponse, HttpOptions } from "./http.ts";
-import { requestFromClient } from "./http.ts";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../clients/ssh/balancers/vipHolders.ts";
+import { type HttpOptions, requestFromClient, type SampleAppResponse } from "./http.ts";
 import { Lab } from "./lab/lab.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 
 export type IpFamily = "ipv4" | "ipv6";
 export type AddressByFamily = Record<IpFamily, string>;

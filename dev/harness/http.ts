@@ -1,4 +1,4 @@
-import { exec } from "../../clients/exec.ts";
+import { exec } from "../../clients/process/exec.ts";
 import type { Lab } from "./lab/lab.ts";
 
 export interface CurlResponse {

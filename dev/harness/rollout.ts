@@ -1,5 +1,5 @@
 import type { Stack } from "../../clients/pulumi/stack.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
 import { type TrafficTarget, Traffic } from "../../commands/drill/traffic/traffic.ts";
 import type { LabCluster, IpFamily } from "./cluster.ts";

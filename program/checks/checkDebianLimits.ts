@@ -10,7 +10,7 @@ import type { DebianLimit } from "../../core/tiers/debianLimit.ts";
 import { STORAGE_DEBIAN_LIMIT } from "../../core/tiers/storage/storage.ts";
 import { STORES } from "../../core/tiers/store/stores.ts";
 import { logWarnings } from "../report.ts";
-import { lookupOptions } from "../cloud/lookupOptions.ts";
+import { lookupOptions } from "../cloud/provider.ts";
 
 /** Refuses tiers and settings that don't work on their servers' Debian release. An unknown release passes. */
 export async function checkDebianLimits(

@@ -5,7 +5,7 @@ import { formatProblem, type Problem } from "../../core/config/problems.ts";
 import { type Change, serversToCreate } from "../../core/diff/change.ts";
 import { configKeyForBootVolume, configKeyForImage } from "../../core/diff/checks/machines.ts";
 import type { PlannedServer } from "../../core/plan/plan.ts";
-import { lookupOptions } from "../cloud/lookupOptions.ts";
+import { lookupOptions } from "../cloud/provider.ts";
 
 /** Refuses an image from which a new server could not boot, or that ha-cluster does not support. */
 export async function checkNewServerImages(change: Change): Promise<Problem[]> {

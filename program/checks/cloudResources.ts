@@ -12,15 +12,13 @@ import { Nova } from "../../clients/openstack/nova.ts";
 import { checkSubnetExists } from "../cloud/portAddresses.ts";
 import { checkDebianLimits } from "./checkDebianLimits.ts";
 import { checkNewServerImages } from "./checkNewServerImages.ts";
-import { checkFlavors } from "./flavors.ts";
+import { checkAppProcessesFitMemory, checkFlavors } from "./flavors.ts";
 import { findImageId, checkImageOsReleases } from "./images.ts";
-import { checkAppProcessesFitMemory } from "./memory.ts";
 import { checkQuotas } from "./quota.ts";
 import { checkTakenAddresses } from "./takenAddresses.ts";
 import { checkCinderVolumes } from "./volumes.ts";
-import { providerErrorMessage } from "../cloud/providerError.ts";
+import { lookupOptions, providerErrorMessage } from "../cloud/provider.ts";
 import type { MatchedServers, PlannedAndDeployedServer } from "../../core/diff/matched.ts";
-import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 

@@ -5,11 +5,10 @@ import type { Deployed, DeployedServer } from "../../core/state/deployed.ts";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
 import { formatNameList } from "../../core/config/schema/messages.ts";
 import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
-import { providerErrorMessage } from "../cloud/providerError.ts";
+import { lookupOptions, providerErrorMessage } from "../cloud/provider.ts";
 import type { PlannedAndDeployedServer } from "../../core/diff/matched.ts";
 import { getDatabaseEngine } from "../../core/tiers/database/engines.ts";
 import { getStoreDefinition } from "../../core/tiers/store/stores.ts";
-import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /** Returns the Glance id of the newest image with that name, or the reason why none was found. */
 export async function findImageId(name: string): Promise<{ id?: string; why?: string }> {

@@ -10,9 +10,8 @@ import { listRuleSources, firewallZoneOf } from "../../core/plan/firewall.ts";
 import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
 import { planServerGroups } from "../../core/plan/serverGroups.ts";
 import type { CloudSession } from "../../clients/openstack/session.ts";
-import { providerErrorMessage } from "../cloud/providerError.ts";
+import { lookupOptions, providerErrorMessage } from "../cloud/provider.ts";
 import { vipPortName } from "../../core/state/resources.ts";
-import { lookupOptions } from "../cloud/lookupOptions.ts";
 
 /** The remaining amount and the limit of one quota. Both are `Infinity` if it is unlimited. */
 interface QuotaHeadroom {

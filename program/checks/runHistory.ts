@@ -1,19 +1,20 @@
-import { formatRunNote } from "../../core/diff/author.ts";
-import type { Deployed } from "../../core/state/deployed.ts";
-import { checkDowngrade, checkOverwrite } from "../../core/diff/checkOverwrite.ts";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { readDeploymentAuthor, findMissingHistory } from "../../clients/git.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { exec } from "../../clients/process/exec.ts";
+import { PACKAGE_VERSION } from "../../clients/project.ts";
 import type { Problem } from "../../core/config/problems.ts";
 import { readProjectFile } from "../../core/config/readStackFile.ts";
 import { getStackFilePath } from "../../core/config/stackFiles.ts";
-import { exec } from "../../clients/exec.ts";
-import { readDeploymentAuthor, findMissingHistory } from "../../clients/git.ts";
-import { isInstallOutdated } from "../../clients/isInstallOutdated.ts";
-import { PACKAGE_VERSION } from "../../clients/project.ts";
-import type { CloudSession } from "../../clients/openstack/session.ts";
-import { RunNotes } from "../cloud/runNotes.ts";
+import { formatRunNote } from "../../core/diff/author.ts";
+import { checkDowngrade, checkOverwrite } from "../../core/diff/checkOverwrite.ts";
 import { isTiedToDatacenter } from "../../core/plan/servers.ts";
-import { getProjectRoot } from "../getProjectRoot.ts";
-import { logWarnings } from "../report.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
 import type { RunAuthor } from "../../core/state/inventory.ts";
+import { RunNotes } from "../cloud/runNotes.ts";
+import { getProjectRoot } from "../projectFiles.ts";
+import { logWarnings } from "../report.ts";
 
 /** Who started this `pulumi up`, and the problems to report if it would overwrite a newer deployment. */
 export interface DeploymentHistoryCheck {
@@ -116,4 +117,28 @@ async function warnIfGitHistoryIsUnavailable(folder: string, { commit }: RunAuth
 
 function warnAboutProtection(cause: string, hint: string): void {
   logWarnings([{ path: "(overwrite protection)", cause, hint }]);
+}
+
+/**
+ * Whether the project's package-lock.json names another build of ha-cluster than the installed one, as after a
+ * `git pull` without `npm ci`. Builds from different commits can have the same version.
+ */
+export function isInstallOutdated(folder: string): boolean {
+  const [wanted, installed] = ["package-lock.json", "node_modules/.package-lock.json"].map((name) =>
+    readBuildId(join(folder, name)),
+  );
+  return wanted !== undefined && installed !== undefined && wanted !== installed;
+}
+
+/** Returns ha-cluster's commit or checksum. Undefined if the project doesn't install it with npm. */
+function readBuildId(lockFile: string): string | undefined {
+  try {
+    const { packages } = JSON.parse(readFileSync(lockFile, "utf8")) as {
+      packages: Partial<Record<string, { resolved?: string; integrity?: string }>>;
+    };
+    const entry = packages["node_modules/ha-cluster"];
+    return entry?.resolved?.split("#")[1] ?? entry?.integrity;
+  } catch {
+    return undefined;
+  }
 }

@@ -1,12 +1,12 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Deployed } from "../../core/state/deployed.ts";
+import { parseAddressRange } from "../../core/config/ip.ts";
 import type { Problem } from "../../core/config/problems.ts";
-import type { Plan } from "../../core/plan/plan.ts";
-import { providerErrorMessage } from "../cloud/providerError.ts";
 import type { MatchedServers } from "../../core/diff/matched.ts";
+import type { Plan } from "../../core/plan/plan.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
 import { vipPortName } from "../../core/state/resources.ts";
-import { lookupOptions } from "../cloud/lookupOptions.ts";
+import { lookupOptions, providerErrorMessage } from "../cloud/provider.ts";
 
 export interface NewExternalAddress {
   path: string;
@@ -98,4 +98,37 @@ async function checkAddressIsFree(
     cause: `${address} is taken by ${port}, which is not attached to a server`,
     hint: `if an interrupted run of this stack created the port, run \`ha-cluster recover run\`. If the port only reserves the address for this cluster, which creates its own, run \`openstack port delete ${id}\`. Otherwise use a free address`,
   };
+}
+
+/**
+ * Warns about VIP ranges that overlap a Neutron allocation pool. It is only a warning, because Neutron ports reserve
+ * the VIPs in use. Returns nothing if Neutron cannot be queried, which another check reports.
+ */
+export async function warnAllocationPoolOverlap({ source, external }: Plan): Promise<Problem[]> {
+  if (source === "existing") return [];
+  const pools = await listAllocationPools(external).catch(() => []);
+  return external.vipRanges.flatMap((range) =>
+    pools
+      .filter((pool) => rangesOverlap(range, pool))
+      .map((pool) => ({
+        path: "external.vipRanges",
+        cause: `${range} overlaps the subnet's allocation pool ${pool}, so Neutron may allocate the range's unused addresses to other servers`,
+        hint: "ask the provider to remove the range from the pool (`openstack subnet set --no-allocation-pool --allocation-pool start=…,end=…`)",
+      })),
+  );
+}
+
+/** Returns each allocation pool as `first-last`. */
+async function listAllocationPools({ network: name, ipv4, ipv6 }: Plan["external"]): Promise<string[]> {
+  const { id: networkId } = await openstack.networking.getNetwork({ name }, lookupOptions);
+  const cidrs = [ipv4.cidr, ipv6 && !ipv6.slaac ? ipv6.prefix : []].flat();
+  const subnets = await Promise.all(
+    cidrs.map((cidr) => openstack.networking.getSubnet({ cidr, networkId }, lookupOptions)),
+  );
+  return subnets.flatMap(({ allocationPools }) => allocationPools.map(({ start, end }) => `${start}-${end}`));
+}
+
+function rangesOverlap(one: string, other: string): boolean {
+  const [a, b] = [parseAddressRange(one)!, parseAddressRange(other)!];
+  return a.family === b.family && a.first <= b.last && b.first <= a.last;
 }

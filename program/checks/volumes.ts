@@ -1,14 +1,14 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cinder } from "../../clients/openstack/cinder.ts";
 import type { CloudSession } from "../../clients/openstack/session.ts";
-import { sortUnique } from "../../core/base/sortUnique.ts";
+import { sortUnique } from "../../core/base/collections.ts";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
 import { formatNameList } from "../../core/config/schema/messages.ts";
 import { type Change, serversToCreate } from "../../core/diff/change.ts";
 import { configKeyForBootVolume } from "../../core/diff/checks/machines.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
 import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
-import { providerErrorMessage } from "../cloud/providerError.ts";
+import { providerErrorMessage } from "../cloud/provider.ts";
 import { logWarnings } from "../report.ts";
 import { computeQuotaHeadroom, findExceededQuotas } from "./quota.ts";
 

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cinder } from "../../clients/openstack/cinder.ts";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
-import { canRegisterHooks } from "../../components/canRegisterHooks.ts";
+import { canRegisterHooks } from "../../components/context.ts";
 import type { ServerResource } from "../../core/state/deployed.ts";
 
 /**

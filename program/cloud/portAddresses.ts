@@ -9,8 +9,7 @@ import { ipRangeContains } from "../../core/plan/addressPairs.ts";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan.ts";
 import type { CloudSession } from "../../clients/openstack/session.ts";
 import { Neutron, type Subnet } from "../../clients/openstack/neutron.ts";
-import { providerErrorMessage } from "./providerError.ts";
-import { lookupOptions } from "./lookupOptions.ts";
+import { lookupOptions, providerErrorMessage } from "./provider.ts";
 
 interface LoadBalancerAddressChange {
   node: PlannedLoadBalancer;

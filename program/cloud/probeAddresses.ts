@@ -4,8 +4,7 @@ import type { Problem } from "../../core/config/problems.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
 import type { NewExternalAddress } from "../checks/takenAddresses.ts";
-import { providerErrorMessage } from "./providerError.ts";
-import { lookupOptions } from "./lookupOptions.ts";
+import { lookupOptions, providerErrorMessage } from "./provider.ts";
 
 /** Matches Neutron's error for an address in use. The error does not name the project that holds it. */
 const ADDRESS_IN_USE_PATTERN = /already allocated/i;

@@ -8,7 +8,7 @@ import type { Problem } from "../../core/config/problems.ts";
 import { formatNameList } from "../../core/config/schema/messages.ts";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
 import { capacityTestServerSelector, type NovaServer } from "../../clients/openstack/nova.ts";
-import { lookupOptions } from "./lookupOptions.ts";
+import { lookupOptions } from "./provider.ts";
 
 /** The first Nova microversion that accepts `networks: "none"`. */
 const NO_NETWORK_MICROVERSION = "2.37";

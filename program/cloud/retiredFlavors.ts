@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { Nova } from "../../clients/openstack/nova.ts";
 import type { CloudSession } from "../../clients/openstack/session.ts";
 import { INSTANCE_TYPE } from "../../core/state/resources.ts";
-import { canRegisterHooks } from "../../components/canRegisterHooks.ts";
+import { canRegisterHooks } from "../../components/context.ts";
 import type { Change, CloudFacts } from "../../core/diff/change.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
 

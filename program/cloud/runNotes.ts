@@ -1,6 +1,6 @@
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
 import type { NovaServer } from "../../clients/openstack/nova.ts";
-import { sortUnique } from "../../core/base/sortUnique.ts";
+import { sortUnique } from "../../core/base/collections.ts";
 
 /**
  * The first Nova microversion with server descriptions. A server created by an older client has its name as

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Nova } from "../../clients/openstack/nova.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { listNovaServers } from "./harness/deployedResources.ts";
 import { cluster, lab } from "./harness/support.ts";
 

@@ -11,7 +11,7 @@ import {
   type FailoverGuaranteeResult,
   checkFailoverGuarantees,
 } from "../../commands/drill/guarantees.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
 import { groupFailures } from "../../dev/harness/summarizeAttempts.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../dev/harness/http.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { setAllowedAddresses } from "./harness/ports.ts";
 import { cluster, lab, openTestStack, stackFile, VIPS } from "./harness/support.ts";

@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import { stringify } from "yaml";
 import { StackFile } from "../../dev/harness/stackFile.ts";
 import { LAB_PASSPHRASE, ROOT } from "../../dev/harness/lab/paths.ts";
-import { exec } from "../../clients/exec.ts";
+import { exec } from "../../clients/process/exec.ts";
 import type { ClusterOutputs } from "../../clients/ssh/fleet.ts";
 import { Stack } from "../../clients/pulumi/stack.ts";
 import type { HostFinding } from "../../program/hosts/findings.ts";

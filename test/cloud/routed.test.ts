@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { buildLabClientCommand } from "../../dev/harness/lab/lab.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import type { ClusterSummary } from "../../core/plan/describe.ts";
 import { SCRAPE_JOBS } from "../../core/tiers/monitoring/monitoring.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
-import { exec } from "../../clients/exec.ts";
+import { exec } from "../../clients/process/exec.ts";
 import { getLabStackStateFolder } from "../../dev/harness/lab/paths.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { DerivedSecrets } from "../../core/secrets/derive.ts";

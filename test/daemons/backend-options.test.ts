@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { validate } from "../../core/config/validate.ts";
 import { checkBackendOptions } from "../../core/tiers/balancer/plan/lint/backendOptions.ts";
 import { checkListeners } from "../../core/plan/lint/listeners.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { INITIAL_SECRET_VERSIONS } from "../../core/config/spec.ts";
 import { DerivedSecrets } from "../../core/secrets/derive.ts";
 import { databaseUrlTemplates } from "../../core/tiers/app/connectionUrls.ts";

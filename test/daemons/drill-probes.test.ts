@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 import { loadPerlMonitorScript } from "../../commands/drill/watch.ts";
 import { temporaryFolder } from "../support/folder.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
 import { withTransitionalBackends } from "../../core/tiers/balancer/diff/backendTransition.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { createPlan, type Plan } from "../../core/plan/plan.ts";
 import { stackOnExistingHosts, specOf } from "../support/specs.ts";
 import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { KEEP_ALIVE_SECONDS } from "../../core/tiers/app/runtime.ts";
 import { findImage } from "../machines/harness/image.ts";

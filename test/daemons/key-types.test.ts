@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { before, test } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { checkKeyType } from "../../core/tiers/balancer/plan/lint/checkKeyType.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { METRICS_PORT } from "../../core/tiers/balancer/plan/haproxy.ts";
 import { createPlan, type Plan } from "../../core/plan/plan.ts";
 import { stackOnExistingHosts, specOf } from "../support/specs.ts";

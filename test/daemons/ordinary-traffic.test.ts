@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { METRICS_PORT } from "../../core/tiers/balancer/plan/haproxy.ts";
 import { createPlan, type Plan } from "../../core/plan/plan.ts";
 import { renderServerFiles } from "../../core/push/render/serverFiles.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { dualStack, specOf } from "../support/specs.ts";
 import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";

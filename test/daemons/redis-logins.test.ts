@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { renderHaproxy } from "../../core/tiers/balancer/render/haproxy.ts";
 import { listRequiredLuaFiles } from "../../core/tiers/balancer/render/requestQueue.ts";

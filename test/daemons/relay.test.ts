@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { execOrThrow } from "../../clients/exec.ts";
+import { execOrThrow } from "../../clients/process/exec.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { renderConnectionRelayFiles } from "../../core/tiers/balancer/render/relay.ts";
 import { forgeTcpSyn, sendFramesCommand } from "../machines/harness/forged-packets.ts";

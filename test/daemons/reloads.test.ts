@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/osReleases.ts";
 import type { Daemon } from "./harness/daemon.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";

@@ -15,7 +15,7 @@ import {
   waitUntilSynced,
 } from "./harness/databases.ts";
 import type { Machine } from "./harness/machine.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { Site } from "./harness/site.ts";
 
 interface Visit {

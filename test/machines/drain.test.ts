@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { SlowAppServer } from "./harness/app.ts";
 import { replaceOrThrow } from "./harness/bundles.ts";
 import {

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { getDeployedVrrpSettings } from "../../core/tiers/balancer/diff/adverts.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { Traffic } from "../../commands/drill/traffic/traffic.ts";
 import { SlowAppServer } from "./harness/app.ts";
 import { forgeVrrpAdvert, forgeRouterAdvertisement, sendFrames, forgeTcpSyn } from "./harness/forged-packets.ts";

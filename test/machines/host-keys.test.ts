@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { HostKeyReplacement } from "../../components/machines/replaceFirstHostKey.ts";
-import { exec } from "../../clients/exec.ts";
+import { exec } from "../../clients/process/exec.ts";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { DerivedSecrets } from "../../core/secrets/derive.ts";
 import { sshFingerprint } from "../../core/secrets/openssh.ts";

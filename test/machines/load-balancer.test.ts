@@ -14,7 +14,7 @@ import {
   listHeldVips,
 } from "./harness/load-balancers.ts";
 import type { Machine } from "./harness/machine.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { type Scripts, renderScriptInstaller, computeScriptsVersion } from "../../core/push/render/scripts.ts";
 import type { ShellResult } from "./harness/shell.ts";
 import { Site } from "./harness/site.ts";

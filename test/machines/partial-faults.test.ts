@@ -1,6 +1,6 @@
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { renderGatewayLossScripts, renderIpv6RouteLossScripts } from "../../commands/drill/faults/filters.ts";
 import { type FaultScripts, renderSystemctlKill } from "../../commands/drill/faults/unit.ts";
 import { BalancerTrio, untilCheckFails, withFault } from "./harness/balancerTrio.ts";

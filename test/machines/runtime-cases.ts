@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { HAPROXY_AGENT_DAEMON } from "../../core/tiers/app/agent.ts";
 import { CATCH_UP_DAEMON } from "../../core/tiers/app/catchUp.ts";
 import { readNodeFiles } from "../../core/push/readNodeFiles.ts";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { createPlan, type PlannedAppServer } from "../../core/plan/plan.ts";
 import { bundleFiles } from "../../core/push/render/bundle.ts";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../core/tiers/app/render/server.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { until } from "../../clients/poll.ts";
-import type { DrainRecord } from "../../clients/rotationState.ts";
+import { until } from "../../clients/process/poll.ts";
+import type { DrainRecord } from "../../clients/ssh/balancers/rotationState.ts";
 import {
   drainServers,
   type ServerDrainActions,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { renderSharedFolderFiles, SHARED_MOUNT_POINT } from "../../core/tiers/app/render/sharedFolders.ts";
 import { bundleFiles } from "../../core/push/render/bundle.ts";
 import { RUNTIMES } from "../../core/tiers/app/runtimes.ts";

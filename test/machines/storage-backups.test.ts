@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 import { file } from "../../core/base/file.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { renderStorageSecretFiles, renderStorageServerFiles } from "../../core/tiers/storage/render/storageFiles.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, execOrThrow } from "../../clients/exec.ts";
-import { escapeMarkup } from "../../commands/shared/html/markup.ts";
+import { exec, execOrThrow } from "../../clients/process/exec.ts";
+import { escapeMarkup } from "../../commands/shared/html.ts";
 import { temporaryFolder } from "./folder.ts";
 
 export interface RenderedPage {

@@ -1,4 +1,4 @@
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 
 /** Waits for the next whole second and returns it, as a timestamp that separates earlier events from later ones. */
 export async function waitForNextSecond(): Promise<number> {

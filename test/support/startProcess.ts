@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn, type SpawnOptionsWithoutStdio } from "node:child_process";
 import { once } from "node:events";
-import { until } from "../../clients/poll.ts";
+import { until } from "../../clients/process/poll.ts";
 
 export interface StartedProcess {
   /** Waits until the output, including stderr, matches. */

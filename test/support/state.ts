@@ -6,7 +6,7 @@ import { SAMPLES } from "./samples.ts";
 import type { StateResource } from "../../core/state/resources.ts";
 import { ServerConfig } from "../../core/state/ServerFiles.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
-import { mapValues } from "../../core/base/records.ts";
+import { mapValues } from "../../core/base/collections.ts";
 
 const CLUSTER = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster";
 const COMPONENTS = {

@@ -1,6 +1,6 @@
 import { Nova } from "../../../clients/openstack/nova.ts";
 import { type CloudAccess, CloudSession } from "../../../clients/openstack/session.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 
 /** Hypervisor operations on a server. */
 export interface PowerControl {

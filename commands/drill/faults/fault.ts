@@ -1,5 +1,5 @@
 import type { Fleet } from "../../../clients/ssh/fleet.ts";
-import { sortUnique } from "../../../core/base/sortUnique.ts";
+import { sortUnique } from "../../../core/base/collections.ts";
 import type { PowerControl } from "./cloud.ts";
 
 /** How long a storage server may take to boot and resync after a fault has made its watchdog reset it. */

@@ -1,6 +1,6 @@
 import type { DrillRecord, BalancerStateSample } from "../record.ts";
 import { convertSamplesToTimeSpans } from "../spans.ts";
-import { formatMilliseconds } from "../../shared/html/markup.ts";
+import { formatMilliseconds } from "../../shared/html.ts";
 
 export interface DrillEvent {
   /** When the event happened, in milliseconds since the epoch. */

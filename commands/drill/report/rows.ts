@@ -1,5 +1,5 @@
 import type { DrillMetrics } from "../figures.ts";
-import { formatMilliseconds } from "../../shared/html/markup.ts";
+import { formatMilliseconds } from "../../shared/html.ts";
 
 export interface MetricRow {
   label: string;

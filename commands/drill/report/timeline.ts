@@ -1,9 +1,8 @@
 import type { RequestAttempt } from "../traffic/gap.ts";
 import { ipFamilyOfUrl, type BalancerStateHistory, type DrillRecord, type DrillVip } from "../record.ts";
 import { convertSamplesToTimeSpans } from "../spans.ts";
-import { COLOUR_STYLES, getBalancerColourClass } from "../../shared/html/colours.ts";
+import { COLOUR_STYLES, escapeMarkup, formatCoordinate, getBalancerColourClass } from "../../shared/html.ts";
 import { listDrillEvents, summarizeDrill } from "./events.ts";
-import { escapeMarkup, formatCoordinate } from "../../shared/html/markup.ts";
 
 const SVG_WIDTH_PX = 960;
 const LEFT_MARGIN_PX = 150;

@@ -1,8 +1,7 @@
-import { sortUnique } from "../../../core/base/sortUnique.ts";
+import { sortUnique } from "../../../core/base/collections.ts";
 import type { ClusterSummary, ServerDescription } from "../../../core/plan/describe.ts";
 import type { DrillVip } from "../record.ts";
-import { COLOUR_STYLES, getBalancerColourClass } from "../../shared/html/colours.ts";
-import { escapeMarkup } from "../../shared/html/markup.ts";
+import { COLOUR_STYLES, escapeMarkup, getBalancerColourClass } from "../../shared/html.ts";
 
 export interface HighlightedServers {
   /** The load balancer that held the VIPs before the fault. */

@@ -2,7 +2,7 @@ import { lookup } from "node:dns/promises";
 import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { basename, dirname, join, resolve } from "node:path";
-import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { exec, execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine.ts";
 import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";

@@ -1,9 +1,9 @@
-import { escapeMarkup, formatCoordinate } from "../../shared/html/markup.ts";
+import { escapeMarkup, formatCoordinate } from "../../shared/html.ts";
 import type { MetricRange } from "../readMetricHistory.ts";
 
 export interface PlotLine {
   name: string;
-  /** The name of a CSS variable in colours.ts. */
+  /** The name of a CSS variable in commands/shared/html.ts. */
   colour: string;
   values: (number | null)[];
 }

@@ -1,11 +1,9 @@
-import { formatUtcMinute } from "../../../core/base/formatUtcMinute.ts";
-import { sortUnique } from "../../../core/base/sortUnique.ts";
+import { sortUnique } from "../../../core/base/collections.ts";
+import { formatUtcMinute } from "../../../core/base/format.ts";
 import type { FiringAlert } from "../../alerts/readAlerts.ts";
-import { escapeMarkup } from "../../shared/html/markup.ts";
-import { renderDocument, renderMetricCard } from "../../shared/html/renderDocument.ts";
+import { escapeMarkup, renderDocument, renderMetricCard } from "../../shared/html.ts";
 import type { MetricHistory, MetricSeries } from "../readMetricHistory.ts";
-import type { ClusterStatus } from "../status.ts";
-import { listStatusProblems } from "./listStatusProblems.ts";
+import { type ClusterStatus, isBackendServerUp } from "../status.ts";
 import { formatMetricValue, type PlotLine, renderPlot, type TimePlot } from "./renderPlot.ts";
 import { listServerTiles, ROLE_ORDER, ROLE_TITLES, type ServerTile } from "./serverTiles.ts";
 import { STATUS_PAGE_STYLES } from "./styles.ts";
@@ -172,4 +170,34 @@ function listDatabasePlots(series: MetricHistory["series"]): TimePlot[] {
 function renderDetails({ title, rows, notes = [] }: StatusSection): string {
   const body = rows.map((row) => `<tr>${row.map((cell) => `<td>${escapeMarkup(cell)}</td>`).join("")}</tr>`).join("");
   return `<div class="panel"><h3>${escapeMarkup(title)}</h3>${body && `<table>${body}</table>`}${notes.map((note) => `<p>${escapeMarkup(note)}</p>`).join("")}</div>`;
+}
+
+/** Lists what the inspection found. Unlike alerts, these need no monitoring and have no delay. */
+function listStatusProblems(status: ClusterStatus, tiles: readonly ServerTile[]): string[] {
+  const unreachable = status.unreachable.map(({ server }) => server);
+  return [
+    ...status.vips
+      .filter(({ holders }) => holders.length !== 1)
+      .map(({ address, holders }) => `The VIP ${address} is held by ${holders.join(" and ") || "no reachable server"}`),
+    ...status.backends.flatMap(({ name, singleWriter, servers }) => {
+      if (!servers.some(isBackendServerUp)) return `${name} has no ${singleWriter ? "writer" : "healthy server"}`;
+      // Backend servers that ha-cluster doesn't manage have no tile.
+      return servers
+        .filter((server) => server.status.startsWith("DOWN") && !tiles.some((tile) => tile.name === server.name))
+        .map((server) => `${server.name}: fails the health check of ${name}`);
+    }),
+    ...(unreachable.length > 0 ? [`Unreachable: ${unreachable.join(", ")}`] : []),
+    ...tiles
+      .filter(({ name, problems }) => problems.length > 0 && !unreachable.includes(name))
+      .map(({ name, problems }) => `${name}: ${problems.join("; ")}`),
+    ...(status.storage?.problems ?? []),
+    ...status.certificates.flatMap(({ name, expires, daysLeft, problems = [] }) =>
+      [...(daysLeft < 0 ? [`expired on ${expires}`] : []), ...problems].map((text) => `Certificate ${name}: ${text}`),
+    ),
+    ...status.backups.flatMap(({ name, error }) => (error === undefined ? [] : `Backup of ${name}: ${error}`)),
+    ...status.backups.flatMap(({ recoveryGaps = [] }) =>
+      recoveryGaps.some(({ until }) => until === null) ? "Point-in-time recovery has an open gap" : [],
+    ),
+    ...(status.alerts?.error === undefined ? [] : [status.alerts.error]),
+  ];
 }

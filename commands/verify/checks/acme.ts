@@ -1,6 +1,6 @@
 import { formatIsoDate } from "../../../core/tiers/balancer/plan/lint/chain.ts";
 import type { Finding } from "../finding.ts";
-import type { AcmeCertificateFacts } from "../gather/acmeFacts.ts";
+import type { AcmeCertificateFacts } from "../gather/facts.ts";
 import type { InspectedServer } from "./vrrp.ts";
 
 /** One load balancer's copy of an ACME certificate. */

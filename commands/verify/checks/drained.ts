@@ -1,4 +1,4 @@
-import type { DrainRecord } from "../../../clients/rotationState.ts";
+import type { DrainRecord } from "../../../clients/ssh/balancers/rotationState.ts";
 import { formatServerCommand, describeDrainRecord } from "../../server/messages.ts";
 import type { Finding } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";

@@ -1,10 +1,11 @@
 import type { X509Certificate } from "node:crypto";
+import type { DeployedCluster } from "../../../clients/pulumi/deployed.ts";
+import { ServerFiles } from "../../../core/state/ServerFiles.ts";
 import { parseCertificates } from "../../../core/tiers/balancer/plan/lint/chain.ts";
 import type { Finding } from "../finding.ts";
-import type { DeployedCluster } from "../../../clients/pulumi/deployed.ts";
 import { type UrlProbeResult, lacksLocalRoute } from "../gather/endpoints.ts";
 import { listCertificateFiles } from "./certificates.ts";
-import { ServerFiles } from "../../../core/state/ServerFiles.ts";
+import type { InspectedServer } from "./vrrp.ts";
 
 /** Checks that every URL responds and serves the deployed certificate. */
 export function checkUrlResponses(answers: readonly UrlProbeResult[], cluster: DeployedCluster): Finding[] {
@@ -69,4 +70,22 @@ export function findCertificateForUrl(
     if (file) return parseCertificates(file.text)[0];
   }
   return undefined;
+}
+
+/**
+ * Reports the pages that fail on an application server. A 4xx status is normal for an API or a private site, and other
+ * checks report an application that refuses connections.
+ */
+export function checkPages({ machine, facts }: InspectedServer): Finding[] {
+  return [...(facts.pages ?? [])]
+    .filter(([, result]) => !/^([234]\d\d|refused)$/.test(result))
+    .map(([url, result]) => ({
+      check: "pages",
+      where: machine.name,
+      what: url,
+      severity: "drift",
+      expected: "a status below 500",
+      found: result,
+      hint: `ha-cluster logs --server ${machine.id}. To roll back, run: ha-cluster release --to previous`,
+    }));
 }

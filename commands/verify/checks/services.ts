@@ -4,7 +4,7 @@ import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engin
 import { type Finding, createRedeployFinding } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import type { MachineFacts } from "../gather/facts.ts";
-import { checkUnreplicatedTables } from "./unreplicatedTables.ts";
+import { checkUnreplicatedTables } from "./tables.ts";
 import type { InspectedServer } from "./vrrp.ts";
 import { isWriterBackend } from "../../../core/tiers/store/stores.ts";
 import { filesOf } from "../../../core/state/ServerFiles.ts";

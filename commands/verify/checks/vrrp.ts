@@ -1,4 +1,4 @@
-import { holdsVip } from "../../../clients/vipHolders.ts";
+import { holdsVip } from "../../../clients/ssh/balancers/vipHolders.ts";
 import { type Finding, createRedeployFinding, REPAIR_COMMAND } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import type { MachineFacts } from "../gather/facts.ts";

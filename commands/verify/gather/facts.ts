@@ -1,6 +1,5 @@
-import { type DrainRecord, parseDrainRecord } from "../../../clients/rotationState.ts";
-import { type AcmeCertificateFacts, parseAcmeStatusLine } from "./acmeFacts.ts";
-import { type ServerStatus, parseStatusLine } from "../../../clients/haproxyStats.ts";
+import { type ServerStatus, parseStatusLine } from "../../../clients/ssh/balancers/haproxyStats.ts";
+import { type DrainRecord, parseDrainRecord } from "../../../clients/ssh/balancers/rotationState.ts";
 import { parseStorageFacts, type StorageFacts } from "./storageFacts.ts";
 
 /** The observed state of one server, parsed from the sections that inspect.sh prints. */
@@ -227,4 +226,27 @@ function parseSystemdUnitStatuses(lines: readonly string[], booted: number): Map
 
 function parseFilesystemCapacity([mount, total, free]: string[]): FilesystemCapacity {
   return { mount: mount!, total: Number(total), free: Number(free) };
+}
+
+/** The state of an ACME certificate on one load balancer. */
+export interface AcmeCertificateFacts {
+  name: string;
+  /** `issued`, `due`, `pending` or `unusable`; see core/tiers/balancer/server/acme.sh. */
+  state: string;
+  /** When the installed certificate expires, in Unix milliseconds. */
+  expiresAt: number;
+  fingerprint: string;
+  error?: string;
+}
+
+/** Parses a line of `acme.sh status`. */
+export function parseAcmeStatusLine(line: string): AcmeCertificateFacts {
+  const [name = "", state = "", expiry, fingerprint = "", ...error] = line.trim().split(" ");
+  return {
+    name,
+    state,
+    expiresAt: Number(expiry) * 1000,
+    fingerprint,
+    ...(error.length > 0 && { error: error.join(" ") }),
+  };
 }

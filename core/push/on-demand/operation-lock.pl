@@ -1,5 +1,5 @@
 #!/usr/bin/perl
-# The server side of the operation lock; see clients/lock/. It is sent over SSH, so it needs no installed scripts.
+# The server side of the operation lock; see clients/ssh/lock/. It is sent over SSH, so it needs no installed scripts.
 #
 #   hold ID SINCE WHO COMMAND   takes the lock, and keeps it while lines arrive on standard input
 #   show                        prints the holder

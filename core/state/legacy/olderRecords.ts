@@ -2,7 +2,7 @@ import { INITIAL_SECRET_VERSIONS } from "../../config/spec.ts";
 import type { LastRollout, ActiveSecretVersions } from "../deployed.ts";
 import { StateIndex, readText, readInput } from "../StateIndex.ts";
 import { type StateResource, type PendingOperation, getUrnName, REMOTE_COMMAND_TYPE } from "../resources.ts";
-import { mapValues } from "../../base/records.ts";
+import { mapValues } from "../../base/collections.ts";
 
 /* Facts that earlier releases stored differently, or not at all. */
 

@@ -1,4 +1,4 @@
-import { sortUnique } from "../../base/sortUnique.ts";
+import { sortUnique } from "../../base/collections.ts";
 import { HAPROXY_CONFIG_PATH } from "../../base/ownConfig.ts";
 import {
   describeOwnConfigSite,

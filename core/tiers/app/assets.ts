@@ -1,5 +1,5 @@
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
-import { sortUnique } from "../../base/sortUnique.ts";
+import { sortUnique } from "../../base/collections.ts";
 import { type AppOptions, normalizeReleasePath } from "./options.ts";
 
 /** Lists the folders whose files stay available across releases; see bridge-assets.py. */

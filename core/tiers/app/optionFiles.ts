@@ -4,7 +4,7 @@ import { findDependencyInstaller } from "./dependencyInstallers.ts";
 import { ENTRY_POINT_KEYS } from "./entryPoint.ts";
 import { hasBuildStep, normalizeReleasePath } from "./options.ts";
 import type { ProxySettings } from "./proxy/proxySettings.ts";
-import { sortUnique } from "../../base/sortUnique.ts";
+import { sortUnique } from "../../base/collections.ts";
 
 /** The Debian packages that the group needs in addition to the runtime's. Changing the list restarts the application. */
 export const APP_PACKAGES_FILE = "/etc/ha-cluster/app-packages";

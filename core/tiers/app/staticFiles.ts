@@ -1,4 +1,4 @@
-import { sortUnique } from "../../base/sortUnique.ts";
+import { sortUnique } from "../../base/collections.ts";
 import { type AppOptions, normalizeReleasePath } from "./options.ts";
 
 export function servesStaticFiles(options: { static?: object | undefined }): boolean {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../harness/lab/paths.ts";
-import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { exec, execOrThrow } from "../../../clients/process/exec.ts";
 import { type BenchmarkServer, type BenchmarkInventory, writeFileTree } from "./files.ts";
 import { type ConfigVariant, applyConfigVariant } from "./variant.ts";
 

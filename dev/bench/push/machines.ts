@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Fleet } from "../../../clients/ssh/fleet.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { BenchmarkServer } from "./files.ts";
 import { type ConfigVariant, applyConfigVariant } from "./variant.ts";
 

@@ -1,4 +1,4 @@
-import { interruptSignal, awaitUnlessInterrupted } from "../../../clients/interruption.ts";
+import { interruptSignal, awaitUnlessInterrupted } from "../../../clients/process/interruption.ts";
 
 /** Runs the steps of the demo in sequence, and prints how long each took. */
 export class DemoSteps {

@@ -1,5 +1,5 @@
 import type { CloudSession } from "../../../clients/openstack/session.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 
 /** In deletion order. `allProjects` is the query that an administrator needs to see other projects' resources. */
 const RESOURCE_TYPES = [

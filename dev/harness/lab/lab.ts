@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../../../clients/exec.ts";
+import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../../../clients/process/exec.ts";
 import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { deleteCloudResources } from "./deleteCloudResources.ts";
 import { ROOT } from "./paths.ts";
 

@@ -1,4 +1,4 @@
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { type PowerControl, createOpenStackPowerControl } from "../../../commands/drill/faults/cloud.ts";
 import { resolveCloudAccess } from "../../../clients/openstack/session.ts";
 import type { Lab } from "./lab.ts";

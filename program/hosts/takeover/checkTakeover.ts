@@ -1,11 +1,14 @@
 import { createHash } from "node:crypto";
+import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine.ts";
+import { HAPROXY_CONFIG_PATH, insertSecrets, KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
+import type { OwnConfigPlan } from "../../../core/hosts/plan/ownConfig/planOwnConfig.ts";
+import { renderOwnConfigFiles } from "../../../core/hosts/render/ownConfig.ts";
+import { groupBy } from "../../../core/plan/lint/report.ts";
 import type { Plan } from "../../../core/plan/plan.ts";
+import { parseHaproxy } from "../../../core/tiers/balancer/parseHaproxy.ts";
 import { findLostHaproxyRules } from "./compareHaproxy.ts";
 import { findLostKeepalivedRules } from "./compareKeepalived.ts";
-import type { HostConfig, DroppedConfigRule } from "./hostConfig.ts";
-import { redactDirective } from "./redactDirective.ts";
-import { findRulesMissingFromOwnConfig } from "./compareOwnConfig.ts";
-import { HAPROXY_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
+import type { DroppedConfigRule, HostConfig } from "./hostConfig.ts";
 
 export interface TakeoverHost {
   name: string;
@@ -110,4 +113,61 @@ function formatLostRules(losses: readonly { name: string; rules: DroppedConfigRu
     );
     return `${places.join(", ")}: ${description}`;
   });
+}
+
+/** Lists the directives on a host that the files in `ownConfig.folder` lack, such as an edit made after `init`. */
+function findRulesMissingFromOwnConfig(
+  config: HostConfig,
+  planned: OwnConfigPlan,
+  secrets?: Record<string, string>,
+): DroppedConfigRule[] {
+  const files = renderOwnConfigFiles(planned);
+  const compare = (existing: ConfigLine[], path: string, listRules: (lines: ConfigLine[]) => DroppedConfigRule[]) => {
+    const text = insertSecrets(files.find((file) => file.path === path)!.text, secrets);
+    const keyOf = (rule: DroppedConfigRule): string => `${rule.section}\n${rule.text}`;
+    const kept = groupBy(listRules(splitConfigLines(path, text)), keyOf);
+    return listRules(existing).filter((rule) => kept.get(keyOf(rule))?.pop() === undefined);
+  };
+  return [
+    ...compare(config.haproxy, HAPROXY_CONFIG_PATH, listHaproxyRules),
+    ...compare(config.keepalived, KEEPALIVED_CONFIG_PATH, listKeepalivedRules),
+  ];
+}
+
+function listHaproxyRules(lines: ConfigLine[]): DroppedConfigRule[] {
+  return parseHaproxy(lines).flatMap(({ kind, name, directives }) =>
+    directives.map(({ file, line, text }) => ({ file, line, text, section: `${kind} ${name}`.trim() })),
+  );
+}
+
+/** Works on plain lines, because parseKeepalived() hides the VRRP password, which must match too. */
+function listKeepalivedRules(lines: ConfigLine[]): DroppedConfigRule[] {
+  return lines
+    .map((line) => ({ ...line, section: "", text: line.text.replace(/(^|\s)[#!].*/s, "").trim() }))
+    .filter(({ text }) => text !== "");
+}
+
+/**
+ * Patterns for configuration text that may be followed by a secret. The rest of a matching line is redacted; the file
+ * name and line number are enough to find it.
+ */
+const SECRET_PREFIX_PATTERNS = [
+  /auth_pass|passw(or)?d|passphrase|\bpass\b|stats auth|authorization|bearer|secret|token|[-_]key\b|apikey/,
+  /\bbasic\\? /,
+  /^(pre)?setenv \S+|^\$\w+=|^set-var(-fmt)? \S+/,
+  /^(tcp-check send\S*|http-check send .*?\b(hdr \S+|body))/,
+  // Values of request headers, and the values that headers, cookies and URL parameters are compared with.
+  /^(http-request (set|add|replace)-(header|value) (?!host |x-forwarded-|x-real-ip )\S+|reqi?(add|rep) [^:\s]*)/,
+  /\b(f?hdr\w*\((?!host\))|cook\w*\(|urlp\w*\(|url_param\()[^)]*\)/,
+  /\?\w+=|\\r\\n/,
+  // The arguments of notify and health check scripts may contain secrets.
+  /\b(notify\w*|script|misc_path|quorum_up|quorum_down|command) [^\s]+(?= )/,
+].map(({ source }) => new RegExp(source, "i"));
+
+/** Removes passwords and control characters from an HAProxy or keepalived directive, so that it is safe to print. */
+function redactDirective(text: string): string {
+  const printable = text.replaceAll(/\p{Cc}/gu, " ").replaceAll(/(?<=:\/\/)[^\s/]*@/g, "***@");
+  const matches = SECRET_PREFIX_PATTERNS.map((pattern) => pattern.exec(printable)).filter((match) => match !== null);
+  const end = Math.min(printable.length, ...matches.map((match) => match.index + match[0].length));
+  return end === printable.length ? printable : `${printable.slice(0, end).trimEnd()} ***`;
 }

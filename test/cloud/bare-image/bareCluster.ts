@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
 import { RecordingReceivers } from "../../support/alertReceivers.ts";

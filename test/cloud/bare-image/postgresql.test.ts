@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { requestFromClient, type SampleAppResponse } from "../../../dev/harness/http.ts";
 import { formatUtc } from "../../../commands/backup/list.ts";

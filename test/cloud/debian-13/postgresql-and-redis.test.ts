@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { appShellIn } from "../harness/application.ts";

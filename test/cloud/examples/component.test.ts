@@ -5,7 +5,7 @@ import { after, before, test } from "node:test";
 import { LAB_PASSPHRASE } from "../../../dev/harness/lab/paths.ts";
 import { exportStackState, parseStateResources } from "../../../clients/pulumi/deployed.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import type { ClusterStatus } from "../../../commands/status/status.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { installPackage, packTarball, runInstalled } from "../../daemons/pulumi/install.ts";

@@ -5,7 +5,7 @@ import { rmSync } from "node:fs";
 import { after, describe, test } from "node:test";
 import { Lab } from "../../../dev/harness/lab/lab.ts";
 import { ROOT, getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { findEnginePid } from "../harness/engine.ts";
 
 const CTRL_C = "\x03";

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Agent, type MessageEvent, WebSocket } from "undici";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { removeLeftovers } from "../harness/leftovers.ts";
 import { lab, runCli, runCliOrFail } from "../harness/support.ts";

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, test } from "node:test";
 import { LabCluster } from "../../../dev/harness/cluster.ts";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { LAB_PASSPHRASE } from "../../../dev/harness/lab/paths.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import type { ClusterStatus } from "../../../commands/status/status.ts";

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { LAB_VENDOR_DATA } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { CLIENT, lab } from "../harness/support.ts";
 import type { Machine } from "../../machines/harness/machine.ts";
 import { DOWNLOADS } from "./downloads.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { removeLeftovers } from "../harness/leftovers.ts";
 import { appShellIn } from "../harness/application.ts";

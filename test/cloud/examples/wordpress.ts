@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { findImage } from "../../machines/harness/image.ts";
 import { Site } from "../../machines/harness/site.ts";
 import { Browser, HOST } from "./browser.ts";

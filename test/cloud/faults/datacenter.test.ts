@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { appShellIn, testWriterDatacenterOutage, withDatacenterOutage } from "../harness/application.ts";
 import { cluster, lab, openTestStack, stackFile } from "../harness/support.ts";
 import { temporaryFolder } from "../../support/folder.ts";

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parseDocument } from "yaml";
-import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { exec, execOrThrow } from "../../../clients/process/exec.ts";
 import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";

@@ -4,8 +4,8 @@ import {
   parseServerStatuses,
   SHOW_BACKENDS_COMMAND,
   buildShowDatabaseWriterCommand,
-} from "../../../clients/haproxyStats.ts";
-import { until } from "../../../clients/poll.ts";
+} from "../../../clients/ssh/balancers/haproxyStats.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { databaseBackendOf } from "../../../core/tiers/database/engines.ts";
 import { STORES } from "../../../core/tiers/store/stores.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { lab, VIPS } from "./support.ts";
 
 /** A manual change to the cluster, and the finding that `verify` must report for it. */

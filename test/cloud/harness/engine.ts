@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import { exec } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 
 /** Returns the process ID of the Pulumi engine that holds a stack's lock in a file backend. */
 export function findEnginePid(state: string, stack: string): number | undefined {

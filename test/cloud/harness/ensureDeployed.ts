@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, execOrThrow, type ExecResult } from "../../../clients/exec.ts";
+import { exec, execOrThrow, type ExecResult } from "../../../clients/process/exec.ts";
 import { Lab, LAB_SCRIPT } from "../../../dev/harness/lab/lab.ts";
 import { LAB_PASSPHRASE, LAB_STATE_FOLDER, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session.ts";

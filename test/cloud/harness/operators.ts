@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { LAB_SCRIPT } from "../../../dev/harness/lab/lab.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { lab } from "./support.ts";

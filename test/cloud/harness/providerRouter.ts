@@ -1,4 +1,4 @@
-import { exec } from "../../../clients/exec.ts";
+import { exec } from "../../../clients/process/exec.ts";
 import { lab } from "./support.ts";
 
 /** An additional subnet on the test project's external network. */

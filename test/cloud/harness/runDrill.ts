@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type { ExecResult } from "../../../clients/exec.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { runCliStreaming } from "./support.ts";

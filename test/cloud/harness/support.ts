@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { LabCluster } from "../../../dev/harness/cluster.ts";
 import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
-import { exec, type ExecResult } from "../../../clients/exec.ts";
+import { exec, type ExecResult } from "../../../clients/process/exec.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";
 

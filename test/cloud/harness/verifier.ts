@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { ExecResult } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import type { Finding } from "../../../commands/verify/finding.ts";
 import { runCliStreaming } from "./support.ts";

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { getLabStackStateFolder, ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
 import type { HistoryEntry } from "../../../commands/history/mergeHistory.ts";

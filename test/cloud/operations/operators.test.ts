@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT, getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";

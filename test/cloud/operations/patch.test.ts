@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
-import type { ExecResult } from "../../../clients/exec.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { cluster, lab, stackFile, runCli, runCliOrFail } from "../harness/support.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { exec } from "../../../clients/exec.ts";
+import { exec } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { startProcess } from "../../support/startProcess.ts";
 import { appShellIn } from "../harness/application.ts";

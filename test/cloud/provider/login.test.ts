@@ -5,7 +5,7 @@ import { mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
-import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { exec, execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { CloudSession, resolveCloudAccess } from "../../../clients/openstack/session.ts";
 import { lab } from "../harness/support.ts";

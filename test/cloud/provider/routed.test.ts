@@ -1,10 +1,10 @@
 import "../../../dev/harness/isolateEnvironment.ts";
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { buildLabClientCommand, LAB_SCRIPT } from "../../../dev/harness/lab/lab.ts";
 import type { CloudSession } from "../../../clients/openstack/session.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import type { ClusterSummary } from "../../../core/plan/describe.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";

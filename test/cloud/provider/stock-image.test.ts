@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import type { CloudSession } from "../../../clients/openstack/session.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import type { ClusterSummary } from "../../../core/plan/describe.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";

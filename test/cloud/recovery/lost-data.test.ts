@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../../dev/harness/http.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { snapshotServers } from "../harness/deployedResources.ts";

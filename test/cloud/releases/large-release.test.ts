@@ -4,7 +4,7 @@ import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { requestFromClient } from "../../../dev/harness/http.ts";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { listChildPids, findEnginePid } from "../harness/engine.ts";
 import { cluster, lab, STACK_NAME, openTestStack, stackFile, runCli } from "../harness/support.ts";
 import { temporaryFolder } from "../../support/folder.ts";

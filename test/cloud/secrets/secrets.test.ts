@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import type { ExecResult } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { Fleet, type ClusterOutputs } from "../../../clients/ssh/fleet.ts";
 import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";

@@ -3,7 +3,7 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { encryptStackSecret, createSelfSignedCertificate } from "../../../dev/harness/certificate.ts";
-import { exec } from "../../../clients/exec.ts";
+import { exec } from "../../../clients/process/exec.ts";
 import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";

@@ -3,7 +3,7 @@ import { after, before, describe, test } from "node:test";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { recoverRun } from "../harness/interruptRun.ts";
 import { filterRunningPids, listChildPids, findEnginePid } from "../harness/engine.ts";
 import { lab, STACK_NAME, openTestStack, stackFile } from "../harness/support.ts";

@@ -3,7 +3,7 @@ import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";
 import { getLabStackStateFolder } from "../../../dev/harness/lab/paths.ts";
 import { Fleet } from "../../../clients/ssh/fleet.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { killEngine } from "../harness/engine.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { appShellIn } from "../harness/application.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { requestFromClient } from "../../../dev/harness/http.ts";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";
-import type { ExecResult } from "../../../clients/exec.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { createFlavor, removeFlavor } from "../harness/flavors.ts";
 import { readStateResources, snapshotServers } from "../harness/deployedResources.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { requestFromClient } from "../../../dev/harness/http.ts";
 import type { StackFile } from "../../../dev/harness/stackFile.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { createFlavor, removeFlavor } from "../harness/flavors.ts";
 import { snapshotServers } from "../harness/deployedResources.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { isDnsName } from "../../../core/config/addresses.ts";
 import type { Plan } from "../../../core/plan/plan.ts";
 import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";

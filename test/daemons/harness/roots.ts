@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { findImage } from "../../machines/harness/image.ts";
 import type { OsRelease } from "../../../core/hosts/hosts.ts";
 

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { exportStackState, parseStateResources, readDeployedCluster } from "../../../clients/pulumi/deployed.ts";
-import { readStackConfig } from "../../../clients/pulumi/readStackConfig.ts";
+import { readStackConfig } from "../../../clients/pulumi/stackConfig.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { temporaryFolder } from "../../support/folder.ts";

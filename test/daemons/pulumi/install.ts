@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, type ExecResult, execOrThrow } from "../../../clients/exec.ts";
+import { exec, type ExecResult, execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import manifest from "../../../package.json" with { type: "json" };
 

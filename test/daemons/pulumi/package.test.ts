@@ -7,7 +7,7 @@ import ssh2, { type ParsedKey } from "ssh2";
 import { parse } from "yaml";
 import type { ClusterConfig, ClusterOutputs, createCluster } from "../../../api.ts";
 import runCheckoutProgram from "../../../index.ts";
-import { exec, execOrThrow } from "../../../clients/exec.ts";
+import { exec, execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { EncryptedSecret } from "../../../core/base/encrypted.ts";
@@ -132,7 +132,9 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
     const get = (key: string) => execOrThrow("pulumi", ["config", "get", "--path", key], { cwd, env });
     assert.equal((await get("backup.hostKey")).trim(), hostKey);
-    const publicKey = (ssh2.utils.parseKey(await get("backup.privateKey")) as ParsedKey).getPublicSSH().toString("base64");
+    const publicKey = (ssh2.utils.parseKey(await get("backup.privateKey")) as ParsedKey)
+      .getPublicSSH()
+      .toString("base64");
     assert.ok(stdout.includes(`restrict,command="internal-sftp" ssh-ed25519 ${publicKey}`), stdout);
     assert.ok(
       !(stdout + readFileSync(join(cwd, "Pulumi.dev.yaml"), "utf8")).includes((await get("backup.password")).trim()),

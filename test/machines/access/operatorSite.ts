@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
 import type { RecordedSshConnection } from "../../../core/state/inventory.ts";

@@ -1,4 +1,4 @@
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { type BackupSnapshot, listBackups } from "../../../commands/backup/list.ts";
 import {
@@ -8,7 +8,7 @@ import {
   queryBackupNodes,
 } from "../../../commands/backup/nodes.ts";
 import { restoreFromBackup } from "../../../commands/restore/restore.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/backupFiles.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { getDatabaseEngine } from "../../../core/tiers/database/engines.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { assertDone, assertRefused } from "../harness/databases.ts";
 import { ORDER_COUNT } from "./dialects.ts";
 import { BACKUP_HOST_ADDRESS, REPOSITORY } from "./backupHost.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
 import { assertDone } from "../harness/databases.ts";
 import { POSTGRESQL_VERSION } from "../harness/image.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { DIALECTS } from "./dialects.ts";
 import { registerBasicBackupTests } from "./basicSuite.ts";
 import { assertBackupLeaksNoSecret, PASSWORD, REPOSITORY } from "./backupHost.ts";

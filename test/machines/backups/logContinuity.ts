@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { requireNodeWithRole, runBackupCommand, scopeNodesToDatabase } from "../../../commands/backup/nodes.ts";
 import { createPointInTimeBackup, listLogChains, listRecoveryGaps } from "../../../commands/backup/pointInTime.ts";
 import { parseRecoveryGaps } from "../../../commands/backup/recoveryGaps.ts";

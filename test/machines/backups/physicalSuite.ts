@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { type BackupNodes, requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
 import { restorePhysicalBackup } from "../../../commands/restore/restorePhysical.ts";
 import { type RestoreSelection, selectRestoreSource } from "../../../commands/restore/selectRestoreSource.ts";

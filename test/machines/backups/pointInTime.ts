@@ -6,7 +6,7 @@ import {
   describeRecoveryWindows,
 } from "../../../commands/backup/pointInTime.ts";
 import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { databaseFaults } from "../harness/database-faults.ts";
 import { assertDone } from "../harness/databases.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
 import { assertDone, assertRefused } from "../harness/databases.ts";
 import type { Machine } from "../harness/machine.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { type RestoreSelection, selectRestoreSource } from "../../../commands/restore/selectRestoreSource.ts";
 import { assertDone } from "../harness/databases.ts";
 import { Site } from "../harness/site.ts";

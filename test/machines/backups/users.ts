@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { selectLatestBackups } from "../../../commands/backup/list.ts";
 import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
 import { onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { getDatabaseEngine } from "../../../core/tiers/database/engines.ts";
 import { assertDone } from "../harness/databases.ts";
 import { Site } from "../harness/site.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { buildImageArchive } from "../../support/container-images/buildImages.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { addBalancerAddresses } from "../harness/apps.ts";

@@ -83,7 +83,7 @@ test("the application cannot read the registry's login, and a missing tag change
 
 test("the operator's machine resolves a tag to the same digest as skopeo", async () => {
   const resolve = async (password: string): Promise<string> => {
-    const script = `require(${JSON.stringify(join(ROOT, "clients/images/resolveImageDigest.ts"))})
+    const script = `require(${JSON.stringify(join(ROOT, "clients/releases/resolveImageDigest.ts"))})
       .resolveImageDigest({ host: "${REGISTRY.host}", repository: "acme/apache", tag: "v2" }, { user: "acme", password: process.argv[1] })
       .then(console.log, (error) => console.log(error.message))`;
     const node = [process.execPath, "-e", script, password];

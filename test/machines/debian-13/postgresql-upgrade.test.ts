@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
 import { createPointInTimeBackup } from "../../../commands/backup/pointInTime.ts";
 import { chooseBootstrapNode } from "../../../commands/restore/restorePhysical.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { assertDone } from "../harness/databases.ts";
 import { RedisCluster } from "../harness/redis.ts";

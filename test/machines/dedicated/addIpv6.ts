@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { groupFailures } from "../../../dev/harness/summarizeAttempts.ts";
 import { type DedicatedSite, IPV6_SETTINGS } from "../harness/dedicatedSite.ts";
 

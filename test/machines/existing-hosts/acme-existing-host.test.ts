@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { snapshotHosts } from "../harness/footprint.ts";
 import { ExistingHosts, planExistingHosts, VIP } from "../harness/hosts.ts";
 import { Pebble, PEBBLE_DIRECTORY } from "../harness/pebble.ts";

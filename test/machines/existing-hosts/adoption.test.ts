@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Plan, PlannedLoadBalancer } from "../../../core/plan/plan.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
 import { renderBalancerAdoptionSettings } from "../../../core/hosts/render/existing.ts";
 import {

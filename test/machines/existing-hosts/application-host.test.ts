@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
 import { snapshotHosts } from "../harness/footprint.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { bareImage, HOST_RELEASE } from "../harness/image.ts";
 import { createPlan, type PlannedAppServer } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";

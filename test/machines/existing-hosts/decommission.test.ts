@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "../harness/application.ts";
 import {
   bootDatabases,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertFlushed, COMMITS } from "../harness/disks.ts";
 import { testRollingUpdates } from "../harness/updates.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults.ts";
 import { assertDone } from "../harness/databases.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { ALL_NODES, databaseFaults, otherNodes } from "../harness/database-faults.ts";
 import { assertDone, readUnitJournal } from "../harness/databases.ts";

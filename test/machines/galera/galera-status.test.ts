@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readScript, onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
 import { galera } from "../../../core/tiers/database/galera/galera.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { ALL_NODES, databaseFaults } from "../harness/database-faults.ts";
 import { replaceOrThrow } from "../harness/bundles.ts";
 import { assertDone, mainPid } from "../harness/databases.ts";

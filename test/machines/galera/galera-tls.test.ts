@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { after, before, test, type TestContext } from "node:test";
 import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec.ts";
 import { readNodeFiles, readScript, onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderDatabaseCertificates, renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls.ts";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";

@@ -4,8 +4,8 @@ import {
   parseServerStatuses,
   SHOW_BACKENDS_COMMAND,
   buildShowDatabaseWriterCommand,
-} from "../../../clients/haproxyStats.ts";
-import { until } from "../../../clients/poll.ts";
+} from "../../../clients/ssh/balancers/haproxyStats.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
 import { SlowAppServer } from "../harness/app.ts";

@@ -3,10 +3,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../commands/runCommand.ts";
-import type { AppServerAccess } from "../../../commands/shared/appServerAccess.ts";
+import type { AppServerAccess } from "../../../commands/shared/appServers.ts";
 import { execInApp } from "../../../commands/exec/execInApp.ts";
 import { printAppLogs } from "../../../commands/logs/printAppLogs.ts";
-import { type AccessLogOptions, printAccessLogs } from "../../../commands/logs/printAccessLogs.ts";
+import { type AccessLogOptions, printAccessLogs } from "../../../commands/logs/accessLogs.ts";
 
 const [folder = "", json = ""] = process.argv.slice(2);
 const access = JSON.parse(readFileSync(join(folder, "access"), "utf8")) as AppServerAccess;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { readReleases } from "../../../clients/readReleases.ts";
+import { readReleases } from "../../../clients/releases/readReleases.ts";
 import { planAppGroupSettings } from "../../../core/hosts/plan/existing.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";

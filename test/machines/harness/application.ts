@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { internalAddress } from "./databases.ts";
 import { allowSampleApp } from "./apps.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { python } from "../../../core/tiers/app/python/python.ts";
 import { renderFixture, readSampleApp } from "./bundles.ts";
 import type { Machine } from "./machine.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { FAULT_DIRECTORY, type FaultScripts } from "../../../commands/drill/faults/unit.ts";
 import { SlowAppServer } from "./app.ts";
 import { assertDone, balancerSecretsBundle, generateCertificate, listHeldVips, untilMaster } from "./load-balancers.ts";

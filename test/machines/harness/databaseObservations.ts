@@ -1,4 +1,4 @@
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { DatabaseEngine } from "../../../core/tiers/database/engine.ts";
 import { readSlowQueries } from "../../../commands/logs/printSlowQueries.ts";
 import { assertDone } from "./databases.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { renderFixture } from "./bundles.ts";
 import type { Machine } from "./machine.ts";
 import type { ShellResult } from "./shell.ts";

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
 import "../../../dev/harness/isolateEnvironment.ts";
-import { exec } from "../../../clients/exec.ts";
+import { exec } from "../../../clients/process/exec.ts";
 import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
 import type { HostInstallation } from "../../../core/hosts/render/hostInstallation.ts";

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, type ExecOptions, type ExecResult } from "../../../clients/exec.ts";
-import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { exec, type ExecOptions, type ExecResult } from "../../../clients/process/exec.ts";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/ssh/balancers/haproxyStats.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { ConfigFile } from "../../../core/base/file.ts";
 import { createPlan, type Plan } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Machine } from "./machine.ts";
 
 /** The number of commits per measurement. One client sends them sequentially, so no two can share a flush. */

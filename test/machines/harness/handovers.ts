@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { exec } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import { exec } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { APP_ADDRESS } from "./app.ts";
 import { replaceOrThrow } from "./bundles.ts";
 import type { ExternalClient } from "./load-balancers.ts";

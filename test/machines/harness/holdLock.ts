@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { runCommand } from "../../../commands/runCommand.ts";
 import { withOperationLock } from "../../../commands/shared/withOperationLock.ts";
-import { awaitUnlessInterrupted } from "../../../clients/interruption.ts";
+import { awaitUnlessInterrupted } from "../../../clients/process/interruption.ts";
 import type { SshServer } from "../../../clients/ssh/sshPool.ts";
 
 const [command, file] = process.argv.slice(2);

@@ -1,8 +1,8 @@
-import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders.ts";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/ssh/balancers/vipHolders.ts";
 import { renderAcmeSecretFiles } from "../../../core/tiers/balancer/render/acme.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import { HOST_RELEASE } from "./image.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { type Plan, createPlan, type PlannedLoadBalancer } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderBalancerAdoptionSettings } from "../../../core/hosts/render/existing.ts";

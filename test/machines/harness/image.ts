@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { LAB_SCRIPT } from "../../../dev/harness/lab/lab.ts";
 import { FOLDER_RUNTIMES } from "../../support/samples.ts";
 

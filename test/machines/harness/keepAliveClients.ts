@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { ConnectionMonitors } from "../../support/monitors/monitors.ts";
 import type { ExternalClient } from "./load-balancers.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/vipHolders.ts";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../clients/ssh/balancers/vipHolders.ts";
 import { type ConnectionRelay, deriveRelayEndpoint } from "../../../core/tiers/balancer/plan/relay.ts";
 import { file } from "../../../core/base/file.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
@@ -7,7 +7,7 @@ import { BOOT_ROLLBACK_UNIT } from "../../../core/tiers/balancer/render/recoverS
 import { renderConnectionRelayFiles } from "../../../core/tiers/balancer/render/relay.ts";
 import { replaceOrThrow, renderFixture } from "./bundles.ts";
 import type { Machine } from "./machine.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { type ShellResult, runSyncOrThrow, run } from "./shell.ts";
 import { Site } from "./site.ts";
 

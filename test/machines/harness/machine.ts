@@ -10,9 +10,9 @@ import {
   scaleCgroupCpuWeight,
 } from "./cgroup.ts";
 import { findImage } from "./image.ts";
-import type { ExecOptions } from "../../../clients/exec.ts";
+import type { ExecOptions } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Role } from "../../../core/plan/servers.ts";
 import { type ShellResult, runIgnoringFailure, runSyncOrThrow, run } from "./shell.ts";
 

@@ -1,6 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Machine } from "./machine.ts";
 import { runSyncOrThrow } from "./shell.ts";
 import type { Site } from "./site.ts";

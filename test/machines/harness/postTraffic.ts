@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { HaproxyPlan } from "../../../core/tiers/balancer/plan/haproxy.ts";
 import { renderHaproxy } from "../../../core/tiers/balancer/render/haproxy.ts";
 import type { Machine } from "./machine.ts";

@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
 import type { DatabaseNodeStatus } from "../../../core/tiers/database/engine.ts";
 import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient.ts";
-import { SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../../clients/haproxyStats.ts";
-import { until } from "../../../clients/poll.ts";
+import { SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../../clients/ssh/balancers/haproxyStats.ts";
+import { until } from "../../../clients/process/poll.ts";
 import {
   createPlan,
   type Plan,

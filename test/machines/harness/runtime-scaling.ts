@@ -1,4 +1,4 @@
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Machine } from "./machine.ts";
 
 /** The expected output of `command` for each combination of cores and memory. `$main` is the unit's main PID. */

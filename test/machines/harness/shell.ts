@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { type ExecResult as Ended, exec, type ExecOptions } from "../../../clients/exec.ts";
+import { type ExecResult as Ended, exec, type ExecOptions } from "../../../clients/process/exec.ts";
 
 export interface ShellResult extends Ended {
   /** Standard output followed by standard error. */

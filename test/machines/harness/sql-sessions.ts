@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { databaseCredentialsOf } from "../../../core/tiers/database/engines.ts";
 import type { Machine } from "./machine.ts";
 import type { TestDatabaseCluster } from "./rendered-databases.ts";

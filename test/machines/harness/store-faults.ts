@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/ssh/balancers/haproxyStats.ts";
 import { computeWriteMetrics } from "../../../commands/drill/figures.ts";
 import { parseTestWriteResults } from "../../../commands/drill/record.ts";
 import { findDataServiceUnderTest, buildTestWriteScript } from "../../../commands/drill/writes.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { FAULT_ROUNDS } from "../../support/faultRounds.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../../clients/poll.ts";
-import { SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
+import { until } from "../../../clients/process/poll.ts";
+import { SHOW_BACKENDS_COMMAND } from "../../../clients/ssh/balancers/haproxyStats.ts";
 import { createPlan, type Plan } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";

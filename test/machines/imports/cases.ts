@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { unblockApplicationsAfterImport } from "../../../commands/import/importDump.ts";
 import { runBackupCommand, requireNodeWithRole } from "../../../commands/backup/nodes.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { parseBackupId } from "../backups/backupSite.ts";
 import { assertDone } from "../harness/databases.ts";
 import { Site } from "../harness/site.ts";

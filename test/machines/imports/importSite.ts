@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { SshScriptOptions } from "../../../clients/ssh/sshClient.ts";
 import { listInternalServers } from "../../../core/plan/plan.ts";
 import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";

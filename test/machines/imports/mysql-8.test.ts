@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { assertDone } from "../harness/databases.ts";
 import type { Machine } from "../harness/machine.ts";
 import { run } from "../harness/shell.ts";

@@ -1,4 +1,4 @@
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { computeScriptsVersion, renderScriptInstaller, type Scripts } from "../../../core/push/render/scripts.ts";
 import { temporaryFolder } from "../../support/folder.ts";

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
-import { parseServerStatuses, SHOW_BACKENDS_COMMAND } from "../../../clients/haproxyStats.ts";
-import { until } from "../../../clients/poll.ts";
+import { parseServerStatuses, SHOW_BACKENDS_COMMAND } from "../../../clients/ssh/balancers/haproxyStats.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
 import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
-import { parseRotationState } from "../../../clients/rotationState.ts";
+import { parseRotationState } from "../../../clients/ssh/balancers/rotationState.ts";
 import { HAPROXY_AGENT_DAEMON, HAPROXY_AGENT_PORT, HAPROXY_AGENT_UNIT_FILE } from "../../../core/tiers/app/agent.ts";
 import { bootApp, allowSampleApp, pushApp } from "../harness/apps.ts";
 import { assertDone, generateCertificate, balancerSecretsBundle } from "../harness/load-balancers.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { groupFailures, summarizeAttempts } from "../../../dev/harness/summarizeAttempts.ts";
 import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
 import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { exec, execOrThrow } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import { exec, execOrThrow } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { SlowAppServer } from "../harness/app.ts";
 import { withSlowBackend, waitForConnection, startKeepAliveClient } from "../harness/handovers.ts";
 import { ExternalClient, VIPS, bootPair, untilDrained, untilMaster, listHeldVips } from "../harness/load-balancers.ts";

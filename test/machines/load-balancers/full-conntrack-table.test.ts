@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { SlowAppServer } from "../harness/app.ts";
 import { untilCheckFails } from "../harness/balancerTrio.ts";
 import { type EchoStream, startEchoStream } from "../harness/handovers.ts";

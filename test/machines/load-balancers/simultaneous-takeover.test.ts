@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { renderHandwrittenHaproxy, renderHandwrittenKeepalived } from "../../support/handwrittenConfigs.ts";
 import { ExistingHosts, planExistingHosts, INTERNAL_VIP, PASSWORD, VIP } from "../harness/hosts.ts";
 import { ExternalClient } from "../harness/load-balancers.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { TICKLE_SERVICE, TICKLE_UNIT_FILE } from "../../../core/tiers/app/render/tickle.ts";
 import { BalancerTrio } from "../harness/balancerTrio.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { formatAlerts } from "../../../commands/alerts/formatAlerts.ts";
 import { listStatusSections } from "../../../commands/status/formatStatus.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { quoteForShell } from "../../../core/base/shell.ts";
 import { HEARTBEAT_ALERT, PROMETHEUS_CONFIG_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring.ts";
 import { buildAmtoolCommand, findMonitoring } from "../../../commands/alerts/monitoringAccess.ts";

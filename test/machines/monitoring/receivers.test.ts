@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { quoteForShell } from "../../../core/base/shell.ts";
 import { validateAndPlan } from "../../../core/plan/load.ts";
 import { renderMonitoringFiles } from "../../../core/tiers/monitoring/render/monitoringFiles.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { stringify } from "yaml";
 import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";
 import type { HistoryEntry } from "../../../commands/history/mergeHistory.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { buildAptArchive } from "../../cloud/examples/downloads.ts";
 import { mountAptArchive } from "../../cloud/examples/packageMirror.ts";
 import { assertDone, BALANCER_BUNDLES, balancerSecretsBundle, generateCertificate } from "../harness/load-balancers.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { parseServerUpdateStatus, type ServerUpdateStatus } from "../../../commands/patch/facts.ts";
 import { renderAutoUpgradeExclusions } from "../../../core/push/render/updates.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { postgresql } from "../../../core/tiers/database/postgresql/postgresql.ts";
 import { parseServerUpdateStatus } from "../../../commands/patch/facts.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";

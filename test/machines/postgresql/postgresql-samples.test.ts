@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
 import { FOLDER_RUNTIMES } from "../../support/samples.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { ALL_NODES } from "../harness/database-faults.ts";
 import { fakeMemory } from "../harness/databaseObservations.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";

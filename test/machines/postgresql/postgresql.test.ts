@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { readScripts } from "../harness/bundles.ts";
 import { renderScriptInstaller, computeScriptsVersion } from "../../../core/push/render/scripts.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { assertDone, assertRefused, databaseFiles } from "../harness/databases.ts";
 import { PostgresCluster } from "../harness/postgresql.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { quoteForShell } from "../../../core/base/shell.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import { DeploySite } from "../harness/deploySite.ts";

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { RotationReader } from "../../../clients/rotationReader.ts";
-import { openOperatorSession } from "../../../commands/rebuild/openOperatorSession.ts";
-import { rebuildRelease } from "../../../commands/rebuild/rebuildRelease.ts";
+import { RotationReader } from "../../../clients/ssh/balancers/rotationReader.ts";
+import { openOperatorSession, rebuildRelease } from "../../../commands/rebuild/rebuildRelease.ts";
 import type { RolloutServer } from "../../../commands/deploy/rollOutRelease.ts";
 import { AppUnderTest } from "../harness/appUnderTest.ts";
 import { assertDone } from "../harness/databases.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { type ExecResult, execOrThrow } from "../../../clients/exec.ts";
+import { type ExecResult, execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import type { RawStack } from "../../support/specs.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
 import type { Machine } from "../harness/machine.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ExecResult } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
 import { RENDERED_VIPS } from "../harness/rendered.ts";

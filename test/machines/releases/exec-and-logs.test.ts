@@ -4,12 +4,12 @@ import { once } from "node:events";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { exec } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import { exec } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { quoteForShell } from "../../../core/base/shell.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import { toOpenSshPrivateKey } from "../../../core/secrets/openssh.ts";
-import type { AppServerAccess } from "../../../commands/shared/appServerAccess.ts";
+import type { AppServerAccess } from "../../../commands/shared/appServers.ts";
 import type { AppLogOptions } from "../../../commands/logs/printAppLogs.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import {

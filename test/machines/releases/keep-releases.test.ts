@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { bootApp, APP_GROUP, allowSampleApp, pushApp } from "../harness/apps.ts";
 import { assertDone } from "../harness/databases.ts";
 import type { Machine } from "../harness/machine.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
-import { checkPages } from "../../../commands/verify/checks/pages.ts";
+import { checkPages } from "../../../commands/verify/checks/endpoints.ts";
 import { parseMachineFacts } from "../../../commands/verify/gather/facts.ts";
 import { buildInspectionScript } from "../../../commands/verify/gather/machine.ts";
 import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { listWorkerStatuses } from "../../../commands/verify/checks/workers.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import type { RawStack } from "../../support/specs.ts";

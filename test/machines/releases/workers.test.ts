@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { ExecResult } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { listServerStatuses } from "../../../commands/status/listServerStatuses.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import { DeploySite } from "../harness/deploySite.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { PhpSessionSite } from "./harness/PhpSessionSite.ts";
 
 const COUNT = 'echo $_SESSION["visits"] = ($_SESSION["visits"] ?? 0) + 1;';

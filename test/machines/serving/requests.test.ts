@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { run } from "../harness/shell.ts";
 import { PRIVATE_FILE, PROBE_APPLICATIONS } from "./harness/probeApplications.ts";
 import { renderCluster } from "./harness/renderCluster.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { buildAptArchive } from "../../cloud/examples/downloads.ts";
 import { AppUnderTest } from "../harness/appUnderTest.ts";
 import { assertDone } from "../harness/databases.ts";

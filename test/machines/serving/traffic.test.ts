@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { UPLOAD_SPOOL_FOLDER } from "../../../core/tiers/app/proxy/proxySettings.ts";
 import { installFakeNfs } from "../harness/installFakeNfs.ts";
 import type { Machine } from "../harness/machine.ts";

@@ -9,7 +9,7 @@ import {
   requireNodeWithRole,
 } from "../../../commands/backup/nodes.ts";
 import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../../commands/restore/restore.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { BACKUP_SETTINGS_FILE, renderBackupSecretFiles } from "../../../core/tiers/backup/backupFiles.ts";
 import { renderStoreSecretFiles } from "../../../core/tiers/store/render/storeFiles.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { assertDone } from "../harness/databases.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import type { Machine } from "../harness/machine.ts";
 import { assertDone } from "../harness/databases.ts";
 import { queryMongodb } from "../../support/vendor-packages/queries.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes.ts";
 import { assertDone } from "../harness/databases.ts";
 import { RedisCluster } from "../harness/redis.ts";

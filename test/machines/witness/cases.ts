@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { getDatabaseEngine } from "../../../core/tiers/database/engines.ts";
 import { WITH_QUORUM_RISK, WITH_WITNESS } from "../../support/specs.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";

@@ -7,7 +7,7 @@ import { ALL_NODES } from "../harness/database-faults.ts";
 import { assertDone } from "../harness/databases.ts";
 import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
 import { DATABASES, WITNESS, registerWitnessTests } from "./cases.ts";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 
 const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common, waitUntilNotWritable } =
   registerWitnessTests("galera", (site) => new TestDatabaseCluster(site, "galera", {}, WITH_WITNESS));

@@ -1,7 +1,7 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { type MonitorEvent, type MonitorSummary, MonitorTally } from "./lines.ts";
 
 /** A child process that prints MonitorEvent lines until its standard input closes. */

@@ -1,7 +1,7 @@
 import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import type { LabCluster } from "../../../dev/harness/cluster.ts";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../folder.ts";
 

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 
 /** The most writes that can be in flight at once: one for each connection of writer.py. */
 export const MAX_WRITES_IN_FLIGHT = 4;

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { exec, type ExecResult } from "../../../clients/exec.ts";
+import { exec, type ExecResult } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 
 export interface TestCounts {

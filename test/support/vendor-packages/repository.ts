@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, execOrThrow } from "../../../clients/exec.ts";
-import { until } from "../../../clients/poll.ts";
+import { exec, execOrThrow } from "../../../clients/process/exec.ts";
+import { until } from "../../../clients/process/poll.ts";
 
 /** The package versions that build.sh provides for each store, oldest first. */
 export const VERSIONS = {

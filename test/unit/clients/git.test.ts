@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { readDeploymentAuthor, findMissingHistory } from "../../../clients/git.ts";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 
 const FILE = "Pulumi.acme.yaml";

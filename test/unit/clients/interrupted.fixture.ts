@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { confirm } from "../../../commands/shared/confirm.ts";
 import { runCommand } from "../../../commands/runCommand.ts";
 import { DemoSteps } from "../../../dev/harness/demo/steps.ts";
-import { setInterruptHandlers } from "../../../clients/interruption.ts";
-import { until } from "../../../clients/poll.ts";
+import { setInterruptHandlers } from "../../../clients/process/interruption.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 
 /*

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { describe, test } from "node:test";
 import { confirm } from "../../../commands/shared/confirm.ts";
-import { exec } from "../../../clients/exec.ts";
+import { exec } from "../../../clients/process/exec.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { exec, type ExecResult } from "../../../clients/exec.ts";
+import { exec, type ExecResult } from "../../../clients/process/exec.ts";
 import { assertStillHas, type Config, listFields, releasedState, ROOT, STACKS } from "./released.ts";
 import { Sandbox } from "./sandbox.ts";
 import { createProgram, loadSubcommand, SUBCOMMANDS } from "../../../commands/program.ts";

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import ssh2 from "ssh2";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { confirmNetworkChanges } from "../../../components/confirmNetworkChanges.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import { runProgram } from "../../support/program.ts";

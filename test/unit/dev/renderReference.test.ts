@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { SUBCOMMANDS } from "../../../commands/program.ts";
 import { renderReference } from "../../../dev/renderReference.ts";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 
 const NAMES = Object.keys(SUBCOMMANDS);

@@ -5,7 +5,7 @@ import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import type { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { until } from "../../../clients/poll.ts";
+import { until } from "../../../clients/process/poll.ts";
 import { type Folder, temporaryFolder } from "../../support/folder.ts";
 
 const SETUP = join(import.meta.dirname, "../../../dev/setup.sh");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { execOrThrow } from "../../../clients/exec.ts";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 
 test("the SDK loads the compiler only once a program serializes a function, and keeps all its exports", async () => {
@@ -17,8 +17,8 @@ test("the SDK loads the compiler only once a program serializes a function, and 
 
 test("the traces that the SDK records omit ha-cluster's files, while real errors keep them", async () => {
   const script = `require("./program/trimSdk.ts");
-    const { requireSuccess } = require("./clients/exec.ts");
-    const mentionsUs = (error) => error.stack.includes("clients/exec.ts");
+    const { requireSuccess } = require("./clients/process/exec.ts");
+    const mentionsUs = (error) => error.stack.includes("clients/process/exec.ts");
     let recorded;
     try {
       requireSuccess("command", { get code() { recorded = mentionsUs(new Error()); return 1; } });

@@ -10,7 +10,7 @@ import {
 } from "../../../base/ownConfig.ts";
 import { parseHaproxy } from "../../../tiers/balancer/parseHaproxy.ts";
 import { parseKeepalived } from "../../../tiers/balancer/parseKeepalived.ts";
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import { networkContainsIp, parseIp, parseNetwork } from "../../../config/ip.ts";
 import type { Problem } from "../../../config/problems.ts";
 import { setSecretHint } from "../../../config/schema/issues.ts";

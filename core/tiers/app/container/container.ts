@@ -1,6 +1,6 @@
 import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
 import { quoteSystemdArgument } from "../../../base/shell.ts";
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import { normalizeReleasePath } from "../options.ts";
 import { type AppService, CURRENT_RELEASE_SYMLINK, type Runtime, type RuntimeSettings } from "../runtime.ts";
 

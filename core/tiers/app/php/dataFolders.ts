@@ -1,5 +1,5 @@
 import { type ConfigFile, file } from "../../../base/file.ts";
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import { normalizeReleasePath } from "../options.ts";
 import type { RuntimeSettings } from "../runtime.ts";
 

@@ -1,5 +1,5 @@
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import { stripKeyComment } from "../../../config/checks/authorizedKeys.ts";
 import { SSH_PORT } from "../../../plan/firewall.ts";
 import type { Plan, PlannedAppServer } from "../../../plan/plan.ts";

@@ -1,6 +1,6 @@
 import { renderSystemdSandbox } from "../../../base/confinement.ts";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import { type AppOptions, normalizeReleasePath } from "../options.ts";
 
 const TIMER = `[Unit]

@@ -1,4 +1,4 @@
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import { readNetworkOrAddress } from "../../../config/addresses.ts";
 import type { Problem } from "../../../config/problems.ts";
 import { checkRouting, hasRouteConflict } from "./routing.ts";

@@ -1,4 +1,4 @@
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import { parseNetwork } from "../../../config/ip.ts";
 import type { HttpService, Service, Spec, TcpService } from "../../../config/spec.ts";
 import type { DatabaseCluster } from "../../database/cluster.ts";

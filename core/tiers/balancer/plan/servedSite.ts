@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { sortUnique } from "../../../base/sortUnique.ts";
+import { sortUnique } from "../../../base/collections.ts";
 import type { Backend, Frontend, HaproxyPlan, RoutingRule } from "./haproxy.ts";
 import { certificateCoversHost } from "./httpsRedirect.ts";
 import { parseCertificates } from "./lint/chain.ts";

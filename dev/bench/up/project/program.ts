@@ -4,7 +4,7 @@ import { computeClusterChange } from "../../../../core/diff/change.ts";
 import { createRolloutRecord } from "../../../../core/diff/rollout.ts";
 import { Cluster } from "../../../../components/cluster.ts";
 import { formatProblems } from "../../../../core/config/problems.ts";
-import { readPulumiConfig } from "../../../../program/readPulumiConfig.ts";
+import { readPulumiConfig } from "../../../../program/projectFiles.ts";
 import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { validateAndPlan } from "../../../../core/plan/load.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";

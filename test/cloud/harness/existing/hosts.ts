@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../../clients/vipHolders.ts";
-import { until } from "../../../../clients/poll.ts";
+import { holdsVip, SHOW_ADDRESSES_COMMAND } from "../../../../clients/ssh/balancers/vipHolders.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import {
   hostSnapshotScript,
   type HandwrittenSettings,

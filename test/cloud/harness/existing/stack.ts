@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import { LAB_PASSPHRASE, ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { StackFile } from "../../../../dev/harness/stackFile.ts";
-import { exec, type ExecResult } from "../../../../clients/exec.ts";
+import { exec, type ExecResult } from "../../../../clients/process/exec.ts";
 import { Stack } from "../../../../clients/pulumi/stack.ts";
 import { STATS_PASSWORD } from "../../../support/handwrittenConfigs.ts";
 import { INTERNAL_VIP, lab } from "../support.ts";

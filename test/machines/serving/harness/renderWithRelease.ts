@@ -1,6 +1,6 @@
 import { cpSync, symlinkSync } from "node:fs";
 import { join, relative } from "node:path";
-import { execOrThrow } from "../../../../clients/exec.ts";
+import { execOrThrow } from "../../../../clients/process/exec.ts";
 import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 import type { ClusterSettings, RenderedCluster } from "./renderCluster.ts";

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import type { PlannedAppServer } from "../../../../core/plan/plan.ts";
 import { dualStack, type RawStack } from "../../../support/specs.ts";
 import { allowSampleApp, bootApp, pushApp } from "../../harness/apps.ts";

@@ -8,10 +8,10 @@ import { bootTimeoutSeconds } from "../../../../components/machines/replaceFirst
 import { readSshTimeout } from "../../../../clients/ssh/sshTimeout.ts";
 import { withSshAgent } from "../../../../clients/ssh/withSshAgent.ts";
 import ssh2 from "ssh2";
-import { execOrThrow } from "../../../../clients/exec.ts";
+import { execOrThrow } from "../../../../clients/process/exec.ts";
 import { execInApp } from "../../../../commands/exec/execInApp.ts";
 import { printAppLogs } from "../../../../commands/logs/printAppLogs.ts";
-import { printAccessLogs } from "../../../../commands/logs/printAccessLogs.ts";
+import { printAccessLogs } from "../../../../commands/logs/accessLogs.ts";
 
 test("HA_CLUSTER_SSH_TIMEOUT defaults to 5 s and accepts only whole seconds", () => {
   const read = (text: string): number => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { formatFailoverTable } from "../../../../dev/bench/failoverTable.ts";
 import { listDrillEvents } from "../../../../commands/drill/report/events.ts";
-import { formatMilliseconds, escapeMarkup } from "../../../../commands/shared/html/markup.ts";
+import { formatMilliseconds, escapeMarkup } from "../../../../commands/shared/html.ts";
 import { renderDrillReport } from "../../../../commands/drill/report/page.ts";
 import { renderTimeline } from "../../../../commands/drill/report/timeline.ts";
 import { renderTopology } from "../../../../commands/drill/report/topology.ts";

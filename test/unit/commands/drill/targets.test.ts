@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { listDrillTargets } from "../../../../commands/drill/targets.ts";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import { Traffic } from "../../../../commands/drill/traffic/traffic.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { dualStack, specOf } from "../../../support/specs.ts";

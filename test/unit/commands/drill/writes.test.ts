@@ -14,7 +14,7 @@ import {
   findWriterServer,
   buildTestWriteScript,
 } from "../../../../commands/drill/writes.ts";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { fc } from "../../../support/randomCases.ts";
 import { temporaryFolder } from "../../../support/folder.ts";

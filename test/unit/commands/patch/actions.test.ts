@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { exec, type ExecResult } from "../../../../clients/exec.ts";
+import { exec, type ExecResult } from "../../../../clients/process/exec.ts";
 import type { SshClient } from "../../../../clients/ssh/sshClient.ts";
 import { createPatchActions } from "../../../../commands/patch/actions.ts";
 import { DEFAULT_PATCH_TIMEOUTS, type PatchOutcome, runPatchRollout } from "../../../../commands/patch/rollout.ts";

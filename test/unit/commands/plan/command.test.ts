@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { exec, type ExecResult } from "../../../../clients/exec.ts";
+import { exec, type ExecResult } from "../../../../clients/process/exec.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
 const ROOT = join(import.meta.dirname, "../../../..");

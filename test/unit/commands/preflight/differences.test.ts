@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { chmodSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { execOrThrow } from "../../../../clients/exec.ts";
+import { execOrThrow } from "../../../../clients/process/exec.ts";
 import { type HostScriptRunner, collectFileDiffs } from "../../../../commands/preflight/differences.ts";
 import { file } from "../../../../core/base/file.ts";
 import { temporaryFolder } from "../../../support/folder.ts";

@@ -1,4 +1,4 @@
-import type { ExecResult } from "../../../../clients/exec.ts";
+import type { ExecResult } from "../../../../clients/process/exec.ts";
 import type { Stack } from "../../../../clients/pulumi/stack.ts";
 import { recoverStackState, type RecoveryResult } from "../../../../commands/recover/run.ts";
 import type { FakeCloud } from "./fakeCloud.ts";

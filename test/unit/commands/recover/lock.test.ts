@@ -5,7 +5,7 @@ import { copyFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 import {
   checkLockHolder,

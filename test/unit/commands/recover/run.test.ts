@@ -4,7 +4,7 @@ import { copyFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import { INCOMPLETE_RECOVERY_MARKER } from "../../../../core/plan/serverMetadata.ts";
 import { WrongCloudError } from "../../../../commands/recover/decide.ts";
 import { checkLockHolder } from "../../../../commands/recover/lock.ts";

@@ -8,7 +8,7 @@ import {
   syncDrainedServersAfterReplace,
   returnToRotation,
 } from "../../../../commands/server/drain.ts";
-import type { DrainRecord } from "../../../../clients/rotationState.ts";
+import type { DrainRecord } from "../../../../clients/ssh/balancers/rotationState.ts";
 import { formatBackendStatusTable } from "../../../../commands/server/messages.ts";
 
 const HEADER =

@@ -6,7 +6,7 @@ import {
   formatBackendStatusJson,
 } from "../../../../commands/shared/jsonOutput.ts";
 import { parseServerReleases } from "../../../../core/tiers/app/runningRelease.ts";
-import type { RotationState } from "../../../../clients/rotationState.ts";
+import type { RotationState } from "../../../../clients/ssh/balancers/rotationState.ts";
 
 test("backup list --json has ISO times, no database for a store, and merged recovery windows", () => {
   const source = { cluster: "acme", data: "d1" };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatStatus, listStatusSections } from "../../../../commands/status/formatStatus.ts";
 import { renderStatusPage } from "../../../../commands/status/page/renderStatusPage.ts";
-import { parseAcmeStatusLine } from "../../../../commands/verify/gather/acmeFacts.ts";
+import { parseAcmeStatusLine } from "../../../../commands/verify/gather/facts.ts";
 import { evaluateObservations } from "../../../../commands/verify/verify.ts";
 import { type StatusObservations, summarizeStatus } from "../../../../commands/status/status.ts";
 import { getServerFacts } from "../verify/fixtures/editObservations.ts";

@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { parseNewSnapshotId } from "../../../../commands/backup/pointInTime.ts";
 import { restoreFromBackup } from "../../../../commands/restore/restore.ts";
 import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
-import { exec, type ExecResult } from "../../../../clients/exec.ts";
+import { exec, type ExecResult } from "../../../../clients/process/exec.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
 /* Each test feeds the output of one script to the code that acts on it. External commands are stubs. */

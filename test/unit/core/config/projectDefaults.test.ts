@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { execOrThrow } from "../../../../clients/exec.ts";
+import { execOrThrow } from "../../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../../clients/project.ts";
 import { readStackFile } from "../../../../core/config/readStackFile.ts";
 import { validate } from "../../../../core/config/validate.ts";

@@ -8,7 +8,7 @@ import { EncryptedSecret } from "../../../../core/base/encrypted.ts";
 import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile.ts";
 import { checkAmbiguousValues } from "../../../../core/config/stackFiles.ts";
 import { formatProblems } from "../../../../core/config/problems.ts";
-import { readPulumiConfig } from "../../../../program/readPulumiConfig.ts";
+import { readPulumiConfig } from "../../../../program/projectFiles.ts";
 
 describe("a stack file", () => {
   test("yields the ha-cluster keys, with placeholders for secrets at any depth", () => {

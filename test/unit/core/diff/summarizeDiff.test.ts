@@ -12,7 +12,7 @@ import { SAMPLES } from "../../../support/samples.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";
 import { changedFiles } from "../../../../core/push/render/bundle.ts";
-import { mapValues } from "../../../../core/base/records.ts";
+import { mapValues } from "../../../../core/base/collections.ts";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 

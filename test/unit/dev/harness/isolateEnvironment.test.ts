@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exec, execOrThrow } from "../../../../clients/exec.ts";
+import { exec, execOrThrow } from "../../../../clients/process/exec.ts";
 import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 

@@ -8,7 +8,7 @@ import type { ZoneCapacity } from "../../../../core/diff/zoneMoves.ts";
 import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { CloudSession } from "../../../../clients/openstack/session.ts";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import { dualStack, specOf } from "../../../support/specs.ts";
 import { stateOf } from "../../../support/state.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";

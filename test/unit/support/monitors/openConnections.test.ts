@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import type { MonitorSpec } from "../../../support/monitors/client.ts";
 import { computeWebSocketAccept } from "../../../support/monitors/openConnections.ts";
 import type { MonitorSummary } from "../../../support/monitors/lines.ts";

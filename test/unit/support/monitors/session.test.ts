@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../../clients/poll.ts";
+import { until } from "../../../../clients/process/poll.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 import type { MonitorSummary } from "../../../support/monitors/lines.ts";
 import { ConnectionMonitors } from "../../../support/monitors/monitors.ts";

@@ -5,7 +5,7 @@ set -eu
 VIPS=/etc/ha-cluster/vips # the configured VIPs, as lines "INTERFACE ADDRESS/LENGTH"
 
 # list_assigned_addresses [SELECTOR…]: prints "INTERFACE ADDRESS/LENGTH" lines.
-# clients/vipHolders.ts embeds this one-liner.
+# clients/ssh/balancers/vipHolders.ts embeds this one-liner.
 list_assigned_addresses() { ip -o addr show "$@" | awk '{ print $2, $4 }'; }
 
 # has_vip INTERFACE ADDRESS/LENGTH: whether the address is assigned to that interface.

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../../../../clients/poll.ts";
+import { until } from "../../../../../clients/process/poll.ts";
 import { type RequestAttempt, measureOutage } from "../../../../../commands/drill/traffic/gap.ts";
 import { Traffic } from "../../../../../commands/drill/traffic/traffic.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { after, afterEach, describe, test } from "node:test";
-import { exec } from "../../../../../clients/exec.ts";
+import { exec } from "../../../../../clients/process/exec.ts";
 import { ROOT } from "../../../../../dev/harness/lab/paths.ts";
 import { temporaryFolder } from "../../../../support/folder.ts";
 

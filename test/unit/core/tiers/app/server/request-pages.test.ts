@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { execOrThrow } from "../../../../../../clients/exec.ts";
+import { execOrThrow } from "../../../../../../clients/process/exec.ts";
 import { ROOT } from "../../../../../../dev/harness/lab/paths.ts";
 
 const CASES: Record<string, [location: string, result: string]> = {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { fc } from "../../../../../support/randomCases.ts";
 import { describeUserChanges } from "../../../../../../core/diff/databaseUsers.ts";
 import { renderConfigTextByServer } from "../../../../../../core/diff/files.ts";
-import { checkUnencryptedSecrets } from "../../../../../../program/readPulumiConfig.ts";
+import { checkUnencryptedSecrets } from "../../../../../../program/projectFiles.ts";
 import { validate } from "../../../../../../core/config/validate.ts";
 import { createPlan } from "../../../../../../core/plan/plan.ts";
 import { renderDatabaseSecretFiles } from "../../../../../../core/tiers/database/render/databaseFiles.ts";

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { after, beforeEach, test } from "node:test";
 import { ROOT } from "../../../../../../../dev/harness/lab/paths.ts";
-import { until } from "../../../../../../../clients/poll.ts";
+import { until } from "../../../../../../../clients/process/poll.ts";
 import { temporaryFolder } from "../../../../../../support/folder.ts";
 
 const folder = temporaryFolder();

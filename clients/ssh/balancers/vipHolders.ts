@@ -1,0 +1,21 @@
+import { extractShellFunctionCall } from "../../../core/base/shell.ts";
+
+/**
+ * A shell command that prints a server's addresses as `INTERFACE ADDRESS/LENGTH` lines. It does not rely on the
+ * installed scripts, which may be outdated or damaged.
+ */
+export const SHOW_ADDRESSES_COMMAND = extractShellFunctionCall(
+  "core/tiers/balancer/server/keepalived/vips.sh",
+  "list_assigned_addresses",
+);
+
+/**
+ * Whether a server holds a VIP.
+ *
+ * @param addressLines the output of {@link SHOW_ADDRESSES_COMMAND}
+ * @param vip an address, or a line of /etc/ha-cluster/vips, in which case the interface and prefix length must match
+ * too
+ */
+export function holdsVip(addressLines: Iterable<string>, vip: string): boolean {
+  return [...addressLines].some((line) => line === vip || line.includes(` ${vip}/`));
+}

@@ -1,0 +1,16 @@
+/** Transforms the values of a record. An entry is dropped if `transform` returns undefined. */
+export function mapValues<From, To>(
+  record: Readonly<Record<string, From>>,
+  transform: (value: From, key: string) => To | undefined,
+): Record<string, To> {
+  const entries = Object.entries(record).map(([key, value]) => [key, transform(value, key)]);
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as Record<string, To>;
+}
+
+export function omitUndefined<T extends object>(value: T): T {
+  return mapValues(value as Record<string, unknown>, (each) => each) as T;
+}
+
+export function sortUnique(values: readonly string[]): string[] {
+  return [...new Set(values)].sort();
+}

@@ -1,3 +1,0 @@
-export function sortUnique(values: readonly string[]): string[] {
-  return [...new Set(values)].sort();
-}
