@@ -1,5 +1,5 @@
 import { formatColumns } from "../../core/base/format.ts";
-import { readShellConstant } from "../../core/base/shell.ts";
+import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
 import { type BackupNodes } from "./nodes.ts";
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
@@ -27,8 +27,6 @@ export interface ResticSnapshot {
 
 /** A physical backup, or a dump of one database or store. */
 export type BackupSnapshot = Omit<ResticSnapshot, "tags">;
-
-const PHYSICAL_FILE = readShellConstant("core/tiers/backup/server/backup-take.sh", "PHYSICAL_FILE");
 
 const BACKUP_REASON_LABELS: Record<string, string> = {
   schedule: "scheduled",
@@ -80,7 +78,7 @@ export function parseResticSnapshots(json: string): ResticSnapshot[] {
         data,
         why,
         database,
-        ...(paths.includes(`/${PHYSICAL_FILE}`) && why !== "base" && { isPhysical: true as const }),
+        ...(paths.includes(`/${PROTOCOL_TOKENS.PHYSICAL_FILE}`) && why !== "base" && { isPhysical: true as const }),
         tags,
       };
     })

@@ -1,4 +1,4 @@
-import { readShellConstant } from "../../core/base/shell.ts";
+import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
 import { type ResticSnapshot, fetchSnapshotsJson, parseResticSnapshots, formatUtc } from "./list.ts";
 import { runBackupCommand, type BackupNodes, chooseScratchNode, describeBackupFailure } from "./nodes.ts";
 import { createRecoveryGap, describeRecoveryGap, type RecoveryGap } from "./recoveryGaps.ts";
@@ -186,11 +186,9 @@ export async function createPointInTimeBackup(
   return parseNewSnapshotId(output);
 }
 
-const BACKUP_SUCCESS_MARKER = readShellConstant("core/tiers/backup/server/backup-take.sh", "BACKUP_SUCCESS_MARKER");
-
 /** Extracts the ID of the newly created restic snapshot from the output of `backup.sh`. */
 export function parseNewSnapshotId(output: string): string {
-  const [, id] = new RegExp(`\\b(\\w{8})${BACKUP_SUCCESS_MARKER}`).exec(output) ?? [];
+  const [, id] = new RegExp(`\\b(\\w{8})${PROTOCOL_TOKENS.BACKUP_SUCCESS_MARKER}`).exec(output) ?? [];
   if (id === undefined)
     throw new Error("The server did not report the id of the new backup. To find it, run: ha-cluster backup list");
   return id;

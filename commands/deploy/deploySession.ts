@@ -5,10 +5,9 @@ import { awaitUnlessInterrupted, interruptSignal } from "../../clients/process/i
 import { summarizeSshErrors } from "../../clients/ssh/sshClient.ts";
 import { parseServerReleases, type ServerReleases } from "../../core/tiers/app/runningRelease.ts";
 import type { ConnectedServer } from "./connectToGroup.ts";
+import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
 
 const HEARTBEAT_MS = 5000;
-/** The exit code of a session whose lock has expired or was broken; see deploy-session.sh. */
-const EXIT_LOCK_LOST = 75;
 
 /** A step of a rollout failed on a server. */
 export class DeployStepError extends Error {}
@@ -53,7 +52,8 @@ async function openSession({ name, ssh: client }: ConnectedServer, closing: Abor
   const closed = new Promise<void>((resolve) =>
     ssh.on("close", (code) => {
       // Another deployment may have started by now, so the other servers must not continue either.
-      if (code === EXIT_LOCK_LOST) closing.abort(new DeployStepError(`${name}: ${summarizeSshErrors(errors)}`));
+      if (code === PROTOCOL_TOKENS.EXIT_LOCK_LOST)
+        closing.abort(new DeployStepError(`${name}: ${summarizeSshErrors(errors)}`));
       resolve();
     }),
   );

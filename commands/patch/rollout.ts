@@ -1,4 +1,4 @@
-import { readShellConstant } from "../../core/base/shell.ts";
+import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
 import type { ExecResult } from "../../clients/process/exec.ts";
 import { until } from "../../clients/process/poll.ts";
 import type { Role } from "../../core/plan/servers.ts";
@@ -122,9 +122,6 @@ export async function runPatchRollout(
   }
 }
 
-/** The prefix of the line that patch.sh prints just before it reboots the server. */
-const REBOOT_MESSAGE_PREFIX = readShellConstant("core/push/server/patch.sh", "REBOOT_TOKEN");
-
 async function patchServer(
   server: PlannedPatch,
   rebootPolicy: RebootPolicy,
@@ -132,7 +129,7 @@ async function patchServer(
   timeouts: PatchTimeouts,
 ): Promise<void> {
   const result = await actions.run(server, rebootPolicy);
-  let isRebooting = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_MESSAGE_PREFIX));
+  let isRebooting = result.stdout.split("\n").some((line) => line.startsWith(PROTOCOL_TOKENS.REBOOT_TOKEN));
   let { code } = result;
   if (CONNECTION_LOST_EXIT_CODES.includes(code) && !isRebooting) {
     actions.log(`${server.name}: the connection was lost; waiting for patch.sh to finish`);

@@ -1,4 +1,4 @@
-import { readShellConstant } from "../../core/base/shell.ts";
+import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
 import {
   runBackupCommand,
@@ -21,10 +21,7 @@ const EXIT_ROLLED_BACK = 4;
  * Error texts that mean the disk is too full for a test restore. Some server scripts print "no room" instead of the
  * error code.
  */
-const DISK_FULL_ERROR_TEXTS = [
-  readShellConstant("core/tiers/backup/server/backup-restore.sh", "SCRATCH_FULL_CODE"),
-  "no room",
-];
+const DISK_FULL_ERROR_TEXTS = [PROTOCOL_TOKENS.SCRATCH_FULL_CODE, "no room"];
 
 export const isScratchDiskFull = (error: string): boolean => DISK_FULL_ERROR_TEXTS.some((text) => error.includes(text));
 

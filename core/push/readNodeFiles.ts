@@ -5,6 +5,7 @@ import { RUNTIMES } from "../tiers/app/runtimes.ts";
 import { STORES } from "../tiers/store/stores.ts";
 import { collectSharedFileContents } from "./render/common.ts";
 import type { ScriptsWithRoles, ServerRolesByScript } from "./render/scripts.ts";
+import { fillScriptConstants } from "./scriptConstants.ts";
 import { listSampleAppPaths, type SampleAppFiles } from "../tiers/app/samples.ts";
 import { DATABASE_ENGINES } from "../tiers/database/engines.ts";
 
@@ -91,7 +92,7 @@ function addServerScripts(texts: ScriptsWithRoles): ScriptsWithRoles {
   for (const [index, text] of readScripts(paths).entries()) {
     const name = basename(paths[index]!);
     if (name in scripts) throw new Error(`two server scripts are named ${name}`);
-    scripts[name] = text;
+    scripts[name] = fillScriptConstants(text);
     owners[name] = rolesOfScript(paths[index]!);
   }
   return { scripts, owners };

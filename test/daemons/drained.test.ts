@@ -5,10 +5,11 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/process/poll.ts";
+import { readNodeFiles } from "../../core/push/readNodeFiles.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 import { OverlayRoot } from "./harness/overlayRoot.ts";
 
-const BALANCER = join(ROOT, "core/tiers/balancer/server");
+const STATE_SCRIPT = readNodeFiles().scripts["haproxy-state.sh"]!;
 
 /** With a check interval of an hour, each server fails at most one of the three checks that would mark it as down. */
 const HAPROXY = `global
@@ -54,8 +55,7 @@ describe("HAProxy starts with exactly those servers drained that an operator has
       };
       const set = Object.entries(places).map(([name, value]) => `${name}=${value}`);
       const sh = (call: string): string =>
-        spawnSync("sh", ["-ec", [...set, `. ${BALANCER}/haproxy-state.sh`, call].join("\n")], { encoding: "utf8" })
-          .stdout;
+        spawnSync("sh", ["-ec", [...set, STATE_SCRIPT, call].join("\n")], { encoding: "utf8" }).stdout;
       sh("haproxy_reset_server_state");
       const daemon = tree.start("haproxy -db -f /etc/haproxy/haproxy.cfg");
       try {

@@ -1,13 +1,11 @@
-import { extractShellFunctionCall } from "../../../core/base/shell.ts";
+import { quoteForShell } from "../../../core/base/shell.ts";
+import { HAPROXY_STATUS_AWK } from "../../../core/push/scriptConstants.ts";
 
 /**
  * A shell filter that turns the CSV output of HAProxy's `show stat` into `BACKEND SERVER STATUS` lines. The server name
  * `BACKEND` stands for the backend as a whole.
  */
-export const STATUS_LINE_FILTER = extractShellFunctionCall(
-  "core/tiers/balancer/server/haproxy-state.sh",
-  "haproxy_statuses",
-);
+export const STATUS_LINE_FILTER = `awk -F, ${quoteForShell(HAPROXY_STATUS_AWK)}`;
 
 /** A shell command for a load balancer that prints a `BACKEND SERVER STATUS` line for each HAProxy backend server. */
 export const SHOW_BACKENDS_COMMAND = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINE_FILTER}`;

@@ -1,13 +1,8 @@
-import { extractShellFunctionCall } from "../../../core/base/shell.ts";
-
 /**
  * A shell command that prints a server's addresses as `INTERFACE ADDRESS/LENGTH` lines. It does not rely on the
  * installed scripts, which may be outdated or damaged.
  */
-export const SHOW_ADDRESSES_COMMAND = extractShellFunctionCall(
-  "core/tiers/balancer/server/keepalived/vips.sh",
-  "list_assigned_addresses",
-);
+export const SHOW_ADDRESSES_COMMAND = "ip -o addr show | awk '{ print $2, $4 }'";
 
 /**
  * Whether a server holds a VIP.

@@ -19,9 +19,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/updates.sh"
 
 EXIT_CODE_FILE=$RUN/patch-ended # exit code of the last patch run since boot
-# Protocol token: this text tells patch/rollout.ts that the server is rebooting. Older scripts print it too, so it must
-# never change.
-REBOOT_TOKEN='reboots now'
+REBOOT_TOKEN='@REBOOT_TOKEN@'
 
 usage() {
     echo "usage: patch.sh ROLE look|serves|restarts|run needed|always|never" >&2

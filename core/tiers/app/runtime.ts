@@ -55,6 +55,8 @@ export interface AppServiceSettings extends RuntimeSettings {
  * sample application that serves until the first release is deployed.
  */
 export interface Runtime {
+  /** The values of the `'@NAME@'` placeholders in its server scripts. */
+  scriptConstants?: Record<string, string | number>;
   /** The default process and thread counts, which the stack file can override. */
   capacity: RequestCapacity;
   /** The setting, `processes` or `threads`, that cannot be configured for this runtime. */

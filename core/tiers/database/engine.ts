@@ -15,6 +15,8 @@ import type { ServerSettingRule, ServerSettings } from "./serverSettings.ts";
 export interface DatabaseEngine {
   /** The database engine's display name in messages. */
   title: string;
+  /** The values of the `'@NAME@'` placeholders in its server scripts. */
+  scriptConstants?: Record<string, string | number>;
   /** The number of concurrent connections that applications can open, even on the smallest database server. */
   getConnectionLimit: (settings: ServerSettings) => number;
   /** The seconds for which the load balancers must keep a connection without traffic open. May be `Infinity`. */

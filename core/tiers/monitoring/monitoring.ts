@@ -53,7 +53,7 @@ export function needsNodeExporters({ receivers, exposeServers }: MonitoringSpec)
   return receivers !== undefined || exposeServers === true;
 }
 
-/** The units that run continuously. monitoring-push.sh has the same list. */
+/** The units that run continuously. */
 export const MONITORING_UNITS = [
   "ha-cluster-metrics-health.timer",
   "ha-cluster-metrics-slow.timer",

@@ -3,6 +3,7 @@ import { quoteSystemdArgument } from "../../../base/shell.ts";
 import { sortUnique } from "../../../base/collections.ts";
 import { normalizeReleasePath } from "../options.ts";
 import { type AppService, CURRENT_RELEASE_SYMLINK, type Runtime, type RuntimeSettings } from "../runtime.ts";
+import { IMAGE_LAYOUT_FOLDER } from "./imageReference.ts";
 
 /** The name in the group's `secrets` that holds the password of `registry.user`. The application does not get it. */
 export const REGISTRY_PASSWORD_VARIABLE = "REGISTRY_PASSWORD";
@@ -18,6 +19,7 @@ const PORTS_UNIT = "app-ports.service";
 
 /** Container images, which are unpacked and run without a daemon; see unpack-image.sh and run-in-image.py. */
 export const container: Runtime = {
+  scriptConstants: { CONTAINER_OWN_COMMAND: OWN_COMMAND, IMAGE_LAYOUT: IMAGE_LAYOUT_FOLDER },
   capacity: { processes: 2, threads: 12, isAutoSized: true },
   supportedOptions: ["command", "registry", "static"],
   runsImages: true,

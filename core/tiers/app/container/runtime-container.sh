@@ -5,7 +5,7 @@ set -eu
 CONTAINER_SETTINGS=/etc/app/container.json
 CONTAINER_FOLDERS_FILE=/etc/ha-cluster/image-folders # the folders that are copied out of an image, one per line
 CONTAINER_EXPORTS_FILE=.ha-cluster-exported # in a release: those that it has
-CONTAINER_OWN_COMMAND='(from the image)' # see container.ts
+CONTAINER_OWN_COMMAND='@CONTAINER_OWN_COMMAND@'
 
 # Loaded on demand, so that the list of packages can be read from this file alone.
 container_load_helpers() {

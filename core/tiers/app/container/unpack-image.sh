@@ -6,7 +6,7 @@
 #   root/        its files. They belong to the application, so root never opens them
 set -eu
 
-IMAGE_LAYOUT=.image # in a release; see imageReference.ts
+IMAGE_LAYOUT='@IMAGE_LAYOUT@'
 IMAGES_DIR=$APP_ROOT/images
 LAYER_STORE=$APP_ROOT/layers
 MAX_IMAGE_GIB=10

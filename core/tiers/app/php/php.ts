@@ -4,7 +4,14 @@ import { type RequestCapacity, withWorkerSizing, WORKER_TOTAL_FILE } from "../ca
 import { CURRENT_RELEASE_SYMLINK, type Runtime } from "../runtime.ts";
 import { DATA_FOLDER_SECTIONS_PATH, GUARD_DATA_FOLDER_LUA, renderDataFolderList } from "./dataFolders.ts";
 import { JOIN_HEADERS_LUA } from "./longHeaders.ts";
-import { checkPhpSetting, PHP_INI_ENVIRONMENT, PHP_INI_PATH, renderPhpIni, renderPoolSettings } from "./phpSettings.ts";
+import {
+  checkPhpSetting,
+  OPEN_BASEDIR_ADDITIONS,
+  PHP_INI_ENVIRONMENT,
+  PHP_INI_PATH,
+  renderPhpIni,
+  renderPoolSettings,
+} from "./phpSettings.ts";
 import { PLAIN_FILES_LUA } from "./plainFiles.ts";
 import { PREPEND_POOL_SETTINGS, renderPrependFile, storesSessions } from "./prependFile.ts";
 import { APACHE_HOOKS_PATH, renderApacheConfig } from "./renderApacheConfig.ts";
@@ -34,6 +41,7 @@ const APACHE_THREAD_OPTIONS = ["ThreadLimit", "ThreadsPerChild", "MaxRequestWork
  * has been checked. `-e error` keeps Apache from logging the ignored lines of a .htaccess file on every request.
  */
 export const php: Runtime = {
+  scriptConstants: { PHP_OPEN_BASEDIR_ADDITIONS: OPEN_BASEDIR_ADDITIONS },
   capacity: { processes: 24, threads: 1, isAutoSized: true },
   fixedCapacitySetting: "threads",
   hasWebServer: true,

@@ -1,5 +1,4 @@
 import type { FieldValidationError } from "../../../base/fields.ts";
-import { readShellConstant } from "../../../base/shell.ts";
 
 /** php.ini directives by name. */
 type PhpSettings = Readonly<Record<string, string | number | boolean>>;
@@ -15,7 +14,9 @@ const FORM_FIELDS_MIB = 8;
 
 /** Restrictions that apply only to web requests, because they would break Composer and long migrations. */
 const WEB_ONLY_DIRECTIVES = ["memory_limit", "disable_functions", "open_basedir", "allow_url_fopen"];
-const OPEN_BASEDIR_ADDITIONS = readShellConstant("core/tiers/app/php/runtime-php.sh", "PHP_OPEN_BASEDIR_ADDITIONS");
+/** The paths that prepend.php needs. */
+export const OPEN_BASEDIR_ADDITIONS =
+  "/etc/app/prepend.php:/etc/app-database-ca.pem:/etc/app-database-password:/var/lib/php/sessions";
 const SIZE_DIRECTIVES = ["upload_max_filesize", "post_max_size", "memory_limit"];
 
 /** Validates one directive. runtime-php.sh checks that the directive exists, which depends on the extensions. */

@@ -2,8 +2,7 @@
 # Runtime hooks for PHP applications on Apache and php-fpm. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
-# The paths that prepend.php needs. phpSettings.ts reads this too.
-PHP_OPEN_BASEDIR_ADDITIONS='/etc/app/prepend.php:/etc/app-database-ca.pem:/etc/app-database-password:/var/lib/php/sessions'
+PHP_OPEN_BASEDIR_ADDITIONS='@PHP_OPEN_BASEDIR_ADDITIONS@'
 
 # Uses apache2-bin, because the apache2 package would add a second web server service.
 php_packages() { printf '%s\n' apache2-bin libapache2-mod-xsendfile media-types php-fpm "$(app_database_driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }

@@ -33,7 +33,7 @@ OPERATION_LOCK=$RUN/operation # see operation-lock.pl
 LOCK_WAIT_SECONDS=1800 # enough for another deployment's build and migration
 SILENCE_LIMIT_SECONDS=3600 # for older clients, which send nothing while other servers work
 HEARTBEAT_LIMIT_SECONDS=30
-EXIT_LOCK_LOST=75 # protocol token; see deploySession.ts
+EXIT_LOCK_LOST='@EXIT_LOCK_LOST@'
 
 wait_for_operation() {
     ! flock -sn "$OPERATION_LOCK" true || return 0

@@ -30,7 +30,7 @@ HERE=${0%/*}
 APP_PEERS_FILE=/etc/ha-cluster/neighbours
 APPLIED_RELEASE_FILE=/var/lib/ha-cluster/followed-release
 APP_ROOT=/srv/app
-RELEASE_PORT=9201
+RELEASE_PORT='@RELEASE_TRANSFER_PORT@'
 
 # Reads all headers, and prints the request line. Closing a socket with unread bytes resets the connection, which may
 # lose the response.

@@ -8,8 +8,8 @@
 set -eu
 
 JOB_SETTINGS=/etc/ha-cluster/job-settings # see ../render/jobs.ts
-PEER_RELEASE_PORT=9201 # see give-release.sh
-LEADER_STATUS_LINE='first member' # protocol token, printed by the database's status service
+PEER_RELEASE_PORT='@RELEASE_TRANSFER_PORT@'
+LEADER_STATUS_LINE='@STATUS_FIRST_MEMBER@'
 # The script installer also loads this file on a new server, where these files do not exist yet.
 OWN_ADDRESS=$(setting /etc/ha-cluster/app.env LISTEN_ADDRESS 2>/dev/null) || :
 AGENT_PORT=$(setting $JOB_SETTINGS AGENT_PORT 2>/dev/null) || :

@@ -11,7 +11,7 @@ RESTORED_MESSAGE='applications can connect again' # ends the report of a restore
 # The disk space that must stay free for the live database, whose writes stop at its reserve; see reserve-watch.pl.
 RESERVED_DISK_KIB=$(($(cat /run/ha-cluster-reserve/reserve-mib 2>/dev/null || echo 0) * 1024))
 [ $RESERVED_DISK_KIB -ge 524288 ] || RESERVED_DISK_KIB=524288
-SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --skip-test-restore
+SCRATCH_FULL_CODE='@SCRATCH_FULL_CODE@'
 
 restore_free_disk_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
 

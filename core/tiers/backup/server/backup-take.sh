@@ -5,12 +5,10 @@ set -eu
 SNAPSHOT_TIME= # the timestamp of a point-in-time backup; empty means now
 DATASET_ID=    # distinguishes this cluster's data from other clusters'; set by backup_require_dataset_id
 PRUNE_DUE_MARKER=$STATE/backup/forget-due # exists if a backup was taken since expired backups were last pruned
-# Protocol token for commands/backup/pointInTime.ts, which also reads the output of older scripts. It follows the
-# snapshot id and must never change.
-BACKUP_SUCCESS_MARKER=': taken'
+BACKUP_SUCCESS_MARKER='@BACKUP_SUCCESS_MARKER@'
 DUMP_WARNINGS=$WORK/warnings  # the dump hook may write a line "PROBLEM => FIX" for each thing that a restore would change
 DUMP_RETRY_MARKER=$WORK/retry # the dump hook may create this file if a concurrent schema change made it fail
-PHYSICAL_FILE='physical' # the file name of a physical backup in the repository. Part of the backup format
+PHYSICAL_FILE='@PHYSICAL_FILE@'
 
 is_backup_method_physical() { [ "$(backup_setting METHOD)" = physical ]; }
 

@@ -2,7 +2,7 @@
 # Runs the service that stores HAProxy's access log. Sourced by role-load-balancer.sh.
 set -eu
 
-ACCESS_LOG_FOLDER=/var/log/ha-cluster-access # ACCESS_LOG_FOLDER in plan/accessLog.ts
+ACCESS_LOG_FOLDER='@ACCESS_LOG_FOLDER@'
 ACCESS_LOG_UNITS='ha-cluster-access-log.socket ha-cluster-access-log.service'
 
 # Must run before HAProxy reloads, so that the new worker's first lines have a receiver.

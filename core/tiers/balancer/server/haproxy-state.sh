@@ -49,9 +49,8 @@ haproxy_reapply_drains() {
 # Prints HAProxy's statistics as CSV: a header, then one line for each server of each backend.
 haproxy_statistics() { "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show stat -1 4 -1'; }
 
-# haproxy_statuses <statistics: prints "BACKEND SERVER STATUS" lines. clients/ssh/balancers/haproxyStats.ts embeds this one-liner.
-# With an agent check, HAProxy reports an operator's drain as "DRAIN (agent)", and the agent's as "UP" with weight 0.
-haproxy_statuses() { awk -F, '!/^#/ && $1 != "metrics.servers" && $2 != "FRONTEND" && NF >= 18 { sub(/ .agent.$/, "", $18); print $1, $2, ($18 ~ /^UP/ && $19 == "0" && $2 != "BACKEND" ? "DRAIN 0%" : $18) }'; }
+# haproxy_statuses <statistics: prints "BACKEND SERVER STATUS" lines.
+haproxy_statuses() { awk -F, '@HAPROXY_STATUS_AWK@'; }
 
 # Prints the backends that have a server in rotation. A store's writer backend is excluded, because the same run may be
 # switching the writer.

@@ -5,7 +5,7 @@ set -eu
 HAPROXY_CONFIG=/etc/haproxy/haproxy.cfg
 HAPROXY_STATS=/run/haproxy/admin.sock # "stats socket" in haproxy.cfg
 HAPROXY_MASTER=/run/haproxy-master.sock # the -S option in Debian's systemd unit
-HTTP_KEEP_ALIVE_SECONDS=10 # how long clients may reuse an idle connection (httpKeepAlive in plan/timers.ts)
+HTTP_KEEP_ALIVE_SECONDS='@HTTP_KEEP_ALIVE_SECONDS@' # how long clients may reuse an idle connection
 LISTENERS=/etc/ha-cluster/listeners # the endpoints that HAProxy must listen on, as lines "ADDRESS PORT"
 
 haproxy_apply_config() {

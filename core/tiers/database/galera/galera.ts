@@ -1,7 +1,7 @@
 import type { DatabaseEngine, UnreplicatedTable } from "../engine.ts";
 import { SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
 import { docs, wholeNumber, booleanSchema } from "../../../base/fields.ts";
-import { quoteIfNeeded, readShellConstant, readShellConstantWords } from "../../../base/shell.ts";
+import { quoteIfNeeded } from "../../../base/shell.ts";
 import { NO_CONFIG_FILES_PATTERN } from "../../daemon.ts";
 import { DATABASE_TLS_SETTING } from "../tls.ts";
 import { MARIADB_DUMP } from "./dump.ts";
@@ -17,15 +17,9 @@ import {
 import { MARIADB_SETTING_RULES } from "./settingRules.ts";
 import { findAccountDrift } from "../users/users.ts";
 
-const [SYNCED_WSREP_STATE, SYNCED_WSREP_READY, SYNCED_CLUSTER_STATUS] = readShellConstantWords(
-  "core/tiers/database/galera/server/galera-history.sh",
-  "GALERA_SYNCED",
-) as [string, string, string];
+const [SYNCED_WSREP_STATE, SYNCED_WSREP_READY, SYNCED_CLUSTER_STATUS] = ["Synced", "ON", "Primary"];
 
-const ADD_PRIMARY_KEY_SQL = readShellConstant(
-  "core/tiers/database/galera/server/galera-primary-keys.sh",
-  "GALERA_ADD_PRIMARY_KEY_SQL",
-);
+const ADD_PRIMARY_KEY_SQL = "ADD COLUMN row_id BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE PRIMARY KEY";
 
 /** Matches the all-zero state UUID that a Galera node reports when it belongs to no cluster. */
 const EMPTY_CLUSTER_UUID_PATTERN = /^[0-]*$/;
@@ -34,7 +28,7 @@ const EMPTY_CLUSTER_UUID_PATTERN = /^[0-]*$/;
 const FLOW_CONTROL_LIMIT = 16;
 
 /** The default `max_connections` of the smallest servers. */
-const MIN_CONNECTIONS = readShellConstant("core/tiers/database/galera/server/galera-sizes.sh", "MIN_CONNECTIONS");
+const MIN_CONNECTIONS = 500;
 
 /** MariaDB's default `wait_timeout` and `interactive_timeout`. */
 const DEFAULT_IDLE_SECONDS = 28_800;
@@ -42,6 +36,11 @@ const DEFAULT_IDLE_SECONDS = 28_800;
 /** MariaDB with Galera's certification-based replication. */
 export const galera: DatabaseEngine = {
   title: "MariaDB",
+  scriptConstants: {
+    GALERA_SYNCED: `${SYNCED_WSREP_STATE} ${SYNCED_WSREP_READY} ${SYNCED_CLUSTER_STATUS}`,
+    GALERA_ADD_PRIMARY_KEY_SQL: ADD_PRIMARY_KEY_SQL,
+    MIN_CONNECTIONS,
+  },
   getConnectionLimit: ({ max_connections = MIN_CONNECTIONS }) => Number(max_connections),
   // Shorter timeouts are left to MariaDB, because HAProxy cannot distinguish an idle session from a long query.
   getIdleSeconds: ({ wait_timeout = 0, interactive_timeout = 0 }) =>

@@ -1,4 +1,3 @@
-import { readShellConstant } from "../../../base/shell.ts";
 import {
   filterCodeTokens,
   DumpAdapter,
@@ -26,10 +25,7 @@ export const POSTGRESQL_DUMP: DumpFormat = {
 };
 
 /** Starts the comment in which `ha-cluster export` states the database's locale. */
-const LOCALE_HEADER = readShellConstant(
-  "core/tiers/database/postgresql/server/backup-postgresql.sh",
-  "PG_LOCALE_HEADER",
-);
+export const LOCALE_HEADER = "-- ha-cluster: locale ";
 
 const WHITESPACE_PATTERN = /[ \t\r\n]+/y;
 const SQL_WORD_PATTERN = /[\w\x80-\xff][\w$\x80-\xff]*/y;

@@ -2,17 +2,20 @@ import { createHash } from "node:crypto";
 import { docs, wholeNumber, booleanSchema } from "../../../base/fields.ts";
 import type { DatabaseEngine } from "../engine.ts";
 import { DATABASE_TLS_SETTING } from "../tls.ts";
-import { POSTGRESQL_DUMP } from "./dump.ts";
+import { LOCALE_HEADER, POSTGRESQL_DUMP } from "./dump.ts";
 import { EXTENSION_SETTING_DEFINITIONS } from "./extensions.ts";
 import {
   DEFAULT_MAX_CONNECTIONS,
+  ETCD_TLS_FOLDER,
   ETCD_UNIT_PATH,
   PATRONI_MIN_TTL,
+  PATRONI_TEMPLATE,
   PATRONI_UNIT,
   POSTGRESQL_PARAMETERS_FILE,
   POSTGRESQL_PORTS,
   renderPostgresqlFiles,
   type PostgresqlSettings,
+  TLS_FOLDER,
   WATCHDOG_DROP_IN,
   ETCD_WITNESS,
 } from "./postgresqlFiles.ts";
@@ -33,6 +36,13 @@ const DEFAULT_POSTGRESQL_SETTINGS: PostgresqlSettings = {
  */
 export const postgresql: DatabaseEngine = {
   title: "PostgreSQL",
+  scriptConstants: {
+    DEFAULT_MAX_CONNECTIONS,
+    ETCD_TLS_FOLDER,
+    PATRONI_TEMPLATE,
+    PG_LOCALE_HEADER: LOCALE_HEADER,
+    PG_TLS_FOLDER: TLS_FOLDER,
+  },
   getConnectionLimit: ({ max_connections = DEFAULT_MAX_CONNECTIONS, superuser_reserved_connections = 3 }) =>
     Number(max_connections) - Number(superuser_reserved_connections),
   getIdleSeconds: () => Infinity,

@@ -1,6 +1,5 @@
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../../base/file.ts";
 import { renderSystemdSandbox } from "../../../base/confinement.ts";
-import { readShellConstant } from "../../../base/shell.ts";
 import {
   type DatabaseCluster,
   type DatabaseNode,
@@ -14,15 +13,10 @@ import { withPreloadedLibraries } from "./extensions.ts";
 
 export const POSTGRESQL_PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
 
-export const DEFAULT_MAX_CONNECTIONS = readShellConstant(
-  "core/tiers/database/postgresql/server/postgresql-defaults.sh",
-  "DEFAULT_MAX_CONNECTIONS",
-);
+export const DEFAULT_MAX_CONNECTIONS = 200;
 
-const readPath = (name: string): string =>
-  readShellConstant("core/tiers/database/postgresql/server/postgresql-ask.sh", name);
-const TLS_FOLDER = readPath("PG_TLS_FOLDER");
-const ETCD_TLS_FOLDER = readPath("ETCD_TLS_FOLDER");
+export const TLS_FOLDER = "/etc/patroni/ha-cluster-tls";
+export const ETCD_TLS_FOLDER = "/run/etcd-tls";
 
 /** The lowest `ttl` that current Patroni releases accept. */
 export const PATRONI_MIN_TTL = 20;
@@ -31,7 +25,7 @@ const POSTGRESQL_SCRIPT_SETTINGS = "/etc/ha-cluster/postgresql";
 /** The path of the file with `database.settings`; see node/postgresql-parameters.sh. */
 export const POSTGRESQL_PARAMETERS_FILE = "/etc/ha-cluster/postgresql-settings.conf";
 /** node/postgresql-config.sh generates Patroni's configuration file from this one. */
-const PATRONI_TEMPLATE = readPath("PATRONI_TEMPLATE");
+export const PATRONI_TEMPLATE = "/etc/ha-cluster/patroni.yml";
 const PATRONI_CONFIG = "/etc/patroni/config.yml";
 export const ETCD_UNIT_PATH = "/etc/systemd/system/etcd.service";
 

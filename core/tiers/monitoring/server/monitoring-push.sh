@@ -5,8 +5,7 @@ set -eu
 MONITORING_DIR=/etc/prometheus/ha-cluster
 ALERTMANAGER_CONFIG=/etc/ha-cluster/secrets/alertmanager.json
 PLANNED_STOP_METRIC=/run/ha-cluster-metrics/planned-stop.prom
-MONITORING_UNITS='ha-cluster-metrics-health.timer ha-cluster-metrics-slow.timer prometheus-node-exporter.service
-prometheus-blackbox-exporter.service prometheus-alertmanager.service prometheus.service'
+MONITORING_UNITS='@MONITORING_UNITS@'
 
 monitoring_packages() {
     [ -e "$INCOMING/files$MONITORING_DIR/settings" ] || return 0

@@ -4,12 +4,8 @@ set -eu
 
 VIPS=/etc/ha-cluster/vips # the configured VIPs, as lines "INTERFACE ADDRESS/LENGTH"
 
-# list_assigned_addresses [SELECTOR…]: prints "INTERFACE ADDRESS/LENGTH" lines.
-# clients/ssh/balancers/vipHolders.ts embeds this one-liner.
-list_assigned_addresses() { ip -o addr show "$@" | awk '{ print $2, $4 }'; }
-
 # has_vip INTERFACE ADDRESS/LENGTH: whether the address is assigned to that interface.
-has_vip() { [ -n "$(list_assigned_addresses dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
+has_vip() { [ -n "$(ip -o addr show dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
 
 holds_all_vips() {
     local interface address

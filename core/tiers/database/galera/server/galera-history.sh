@@ -38,15 +38,15 @@ STATUS_STREAMING='streams with' # read only by earlier releases
 STATUS_PEER_TLS='peer tls' # followed by the node's stage; see database-peer-tls.sh
 STATUS_HAS_DISK_SPACE='room is left' # read only by earlier releases
 STATUS_WITNESS_VOTES='witness votes'
-STATUS_FIRST_MEMBER='first member' # true of one node; breaks a tie in the elections of job-election.sh
+STATUS_FIRST_MEMBER='@STATUS_FIRST_MEMBER@'
 STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_membership_view
 STATUS_LAST_WRITER='wrote last'
 STATUS_ROLE='role' # followed by "writer" on the node that receives the clients
 STATUS_EVENTS='events' # followed by "EVENT_ID=STATUS,…" for the scheduled events that were last changed on the node
 MODE_BOOTSTRAPPING='founding' # the state of a node that is about to bootstrap; galera_query_peer lists all states
 
-# The wsrep local_state_comment, ready and cluster_status of a synced node. galera-watch.pl and galera.ts use it too.
-GALERA_SYNCED='Synced ON Primary'
+# The wsrep local_state_comment, ready and cluster_status of a synced node.
+GALERA_SYNCED='@GALERA_SYNCED@'
 galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
 
 galera_legacy_tls_stage() { setting "$1" TLS | sed s/required/used/ | grep . || echo none; }

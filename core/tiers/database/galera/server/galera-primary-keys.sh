@@ -4,8 +4,8 @@
 set -eu
 
 # The column is invisible, so that SELECT * and INSERT without a column list keep working.
-# shellcheck disable=SC2034 # used by import-galera.sh and galera.ts
-GALERA_ADD_PRIMARY_KEY_SQL='ADD COLUMN row_id BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE PRIMARY KEY'
+# shellcheck disable=SC2034 # used by import-galera.sh
+GALERA_ADD_PRIMARY_KEY_SQL='@GALERA_ADD_PRIMARY_KEY_SQL@'
 
 # galera_missing_primary_keys_query CONDITION: prints SQL that lists the quoted table names, in the databases whose name
 # satisfies CONDITION. MariaDB also reports a unique key on NOT NULL columns as PRI, because it serves as the primary key.

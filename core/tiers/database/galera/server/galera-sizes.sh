@@ -16,7 +16,7 @@ GALERA_CONFIG=/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf
 # MariaDB reads this file right after GALERA_CONFIG, which can't have the size because changing it restarts MariaDB.
 CACHE_SIZE_FILE=/etc/mysql/mariadb.conf.d/60-ha-cluster_cache.cnf
 DATA_DIR=/var/lib/mysql
-MIN_CONNECTIONS='500' # also read by galera.ts
+MIN_CONNECTIONS='@MIN_CONNECTIONS@'
 
 # disk_mib size|avail
 disk_mib() { df -BM --output="$1" $DATA_DIR | tr -cd 0-9; }

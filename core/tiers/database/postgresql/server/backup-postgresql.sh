@@ -19,7 +19,7 @@ PG_ROW_FORMAT_HEADER='-- ha-cluster: rows in UTC and UTF-8'
 # Exists if the last loaded dump lacks PG_ROW_FORMAT_HEADER. Its rows are then compared using the database's own settings.
 PG_LEGACY_DUMP_MARKER=$WORK/legacy-dump
 # Starts the second line of a dump whose database has its own locale. Part of the backup format, so it must not change.
-PG_LOCALE_HEADER='-- ha-cluster: locale '
+PG_LOCALE_HEADER='@PG_LOCALE_HEADER@'
 # Selects the database's locale for postgresql_create_database, if it is one that every server has. PostgreSQL 17 renamed
 # the column daticulocale.
 PG_PORTABLE_LOCALE_SQL="SELECT locale FROM pg_database d, concat_ws(' ', datcollate, datctype, to_jsonb(d) ->> 'daticulocale', to_jsonb(d) ->> 'datlocale') locale

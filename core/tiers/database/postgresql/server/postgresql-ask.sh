@@ -11,7 +11,7 @@ PG_SETTINGS_FILE=/etc/ha-cluster/postgresql
 PG_DATA=/var/lib/postgresql/ha-cluster
 PG_BOOTSTRAP_PERMIT=$STATE/postgresql-may-found
 PG_UPGRADE_MARKER=$STATE/stopped-for-upgrade # keeps Patroni stopped; backup.sh reads it too
-PATRONI_TEMPLATE='/etc/ha-cluster/patroni.yml' # also read by files.ts
+PATRONI_TEMPLATE='@PATRONI_TEMPLATE@'
 PATRONI_CONFIG=/etc/patroni/config.yml          # see postgresql-config.sh
 ETCD_DATA=/var/lib/etcd/ha-cluster
 ETCD_IS_LEARNER='is still a learner' # printed by etcd_part; pg_wait_until_healthy then promotes the member
@@ -19,9 +19,9 @@ PG_MAX_LAG_SECONDS=30 # a standby with more replay lag is unhealthy
 # PGOPTIONS for the superuser in a user's database. Without it, the superuser could run operators and functions that
 # the database owner has defined (CVE-2018-1058).
 PG_SAFE_SEARCH_PATH='-c search_path=pg_catalog,pg_temp'
-PG_TLS_FOLDER='/etc/patroni/ha-cluster-tls' # also read by files.ts
-ETCD_TLS_FOLDER='/run/etcd-tls'              # etcd's copy; also read by files.ts
-PG_TLS_STAGE_TAG=peer_tls                    # protocol token: the Patroni tag that has a node's stage, until it is "used"
+PG_TLS_FOLDER='@PG_TLS_FOLDER@'
+ETCD_TLS_FOLDER='@ETCD_TLS_FOLDER@' # etcd's copy
+PG_TLS_STAGE_TAG=peer_tls # protocol token: the Patroni tag that has a node's stage, until it is "used"
 
 postgresql_legacy_tls_stage() { echo none; }
 

@@ -17,7 +17,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 # settings overrides it, and its values don't reach other servers in a copy of the data directory.
 DEFAULTS_FILE=/run/postgresql-defaults.conf
 INCLUDE_LINE="include_if_exists '$DEFAULTS_FILE'"
-DEFAULT_MAX_CONNECTIONS='200' # also read by files.ts
+DEFAULT_MAX_CONNECTIONS='@DEFAULT_MAX_CONNECTIONS@'
 MEMORY_MIB=$(sizes_memory_mib)
 SHARED_BUFFERS_MIB=$(sizes_clamp $((MEMORY_MIB / 4 / 32 * 32)) 128 "$MEMORY_MIB")
 

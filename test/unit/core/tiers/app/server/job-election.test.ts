@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { readShellConstant } from "../../../../../../core/base/shell.ts";
+import { PROTOCOL_TOKENS } from "../../../../../../core/push/scriptConstants.ts";
 import { createPlan } from "../../../../../../core/plan/plan.ts";
 import { readNodeFiles } from "../../../../../../core/push/readNodeFiles.ts";
 import { renderJobFiles } from "../../../../../../core/tiers/app/render/jobs.ts";
@@ -13,7 +13,7 @@ import { dualStack, type RawStack, specOf, WITH_QUORUM_RISK, WITH_WITNESS } from
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-const FIRST_MEMBER = readShellConstant("core/tiers/database/galera/server/galera-history.sh", "STATUS_FIRST_MEMBER");
+const FIRST_MEMBER = PROTOCOL_TOKENS.STATUS_FIRST_MEMBER;
 const { scripts } = readNodeFiles();
 
 /** Answers for the addresses in REACHABLE. No peer is among them. */

@@ -3,14 +3,14 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, test } from "node:test";
-import { ROOT } from "../../../../../../dev/harness/lab/paths.ts";
+import { readNodeFiles } from "../../../../../../core/push/readNodeFiles.ts";
 import { temporaryFolder } from "../../../../../support/folder.ts";
 import { prepareRoleScripts } from "../../../../../support/role.ts";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-const SCRIPTS_FOLDER = join(ROOT, "core/tiers/balancer/server");
+const SCRIPT = readNodeFiles().scripts["haproxy-state.sh"]!;
 
 /** The columns of "show servers state": haproxy 2.2's, and what 2.4 added. */
 const COLUMNS =
@@ -32,8 +32,8 @@ backend web
 `;
 
 function sh(script: string): string {
-  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} ROLLING_BACK=; . ${join(SCRIPTS_FOLDER, "haproxy-state.sh")}`;
-  const { stdout, stderr, status } = spawnSync("sh", ["-ec", `${start}; ${script}`], { encoding: "utf8" });
+  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} ROLLING_BACK=; ${SCRIPT}`;
+  const { stdout, stderr, status } = spawnSync("sh", ["-ec", `${start}\n${script}`], { encoding: "utf8" });
   assert.equal(status, 0, stderr);
   return stdout;
 }
