@@ -19,12 +19,10 @@ import type { DeployedFrontNetwork, Secrets, Spec } from "../core/config/spec.ts
 import { type NodeFiles, readNodeFiles } from "../core/push/readNodeFiles.ts";
 import { readReleases } from "../clients/releases/readReleases.ts";
 import { readState } from "../clients/pulumi/stack.ts";
-import { checkTenantConflicts } from "../core/plan/lint/tenants.ts";
+import { checkTenantConflicts } from "../core/plan/checks/tenants.ts";
 import { validateAndPlan } from "../core/plan/load.ts";
 import type { Plan } from "../core/plan/plan.ts";
 import { planTenants } from "../core/plan/tenants.ts";
-import { renderServerFiles } from "../core/push/render/serverFiles.ts";
-import { checkRenderedFiles } from "../core/push/render/lint/lint.ts";
 import { type Releases, addReleasePathsToPlan } from "../core/tiers/app/release.ts";
 import type { RunOptions } from "./options.ts";
 import { failOnProblems, failUnlessPreview, logWarnings } from "./report.ts";
@@ -93,7 +91,6 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const stored = usesStackFile ? readStackFile(join(folder, thisStack.file), project).raw : {};
   const exposures = [...checkSshExposure(config, plan), ...findUnencryptedSecrets(stored, config)];
   failOnProblems([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? exposures : [])]);
-  failOnProblems(checkRenderedFiles(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
   if (!options.isRecoveryRun) failOnProblems(checkNewGroupDatabases(spec, deployed));
   if (!isRepair(options)) failUnlessPreview(checkApplicationDataProtection(config, spec), options);
   logWarnings([

@@ -11,7 +11,6 @@ import { createPatchActions, queryServerUpdateStatus } from "./actions.ts";
 import { selectServersByName, sortInPatchOrder, type PatchTarget } from "./order.ts";
 import { patchInRounds } from "./restartRounds.ts";
 import type { PatchOutcome } from "./rollout.ts";
-import { groupBy } from "../../core/plan/lint/report.ts";
 import { formatPatchPlan, formatPatchPlanJson } from "./formatPlan.ts";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
 import { type DeployedCluster, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
@@ -124,7 +123,7 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
   if (errors.length > 0)
     return printAndReturnExitCode(`Cannot list the pending updates. Nothing was changed.\n${errors.join("\n")}`, 2);
   const appServers = deployed.machines.filter(({ role }) => role === "app-server");
-  const groups = [...groupBy(appServers, getAppGroupName).values()];
+  const groups = [...Map.groupBy(appServers, getAppGroupName).values()];
   const planned = inspected.map(({ server, facts }) => ({
     ...server,
     facts: facts as ServerUpdateStatus,

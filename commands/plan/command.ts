@@ -33,9 +33,7 @@ import { findEnclosingProject, findProjectFolder, IS_INSTALLED_PACKAGE } from ".
 import { readProgramArgs } from "../../clients/pulumi/stackConfig.ts";
 import { Stack } from "../../clients/pulumi/stack.ts";
 import { describePlan } from "../../core/plan/describe.ts";
-import { checkTenantConflicts, NO_DEPLOYED_ADDRESSES } from "../../core/plan/lint/tenants.ts";
-import { renderServerFiles } from "../../core/push/render/serverFiles.ts";
-import { checkRenderedFiles } from "../../core/push/render/lint/lint.ts";
+import { checkTenantConflicts, NO_DEPLOYED_ADDRESSES } from "../../core/plan/checks/tenants.ts";
 import { validateAndPlan } from "../../core/plan/load.ts";
 import { planTenants } from "../../core/plan/tenants.ts";
 import { readReleases } from "../../clients/releases/readReleases.ts";
@@ -111,7 +109,6 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const exposures = [...checkSshExposure(raw, plan), ...findUnencryptedSecrets(stored)];
   const nodeFiles = readNodeFiles();
   const planProblems = [
-    ...checkRenderedFiles(plan, (node) => renderServerFiles(plan, node, nodeFiles.samples)),
     ...checkFirstIpv6Ports(plan, state),
     ...conflicts.problems,
     ...releaseInfo.problems,

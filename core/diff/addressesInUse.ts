@@ -1,4 +1,4 @@
-import type { DeployedAddressUsage } from "../plan/lint/tenants.ts";
+import type { DeployedAddressUsage } from "../plan/checks/tenants.ts";
 import type { Deployed } from "../state/deployed.ts";
 
 /** The VIPs and external addresses in the last configuration pushed to the load balancers, including existing hosts. */

@@ -1,5 +1,5 @@
 import type { SampleAppFiles } from "../tiers/app/samples.ts";
-import { digestPem } from "../tiers/balancer/plan/lint/chain.ts";
+import { digestPem } from "../tiers/balancer/plan/certificateChain.ts";
 import type { Plan, PlannedServer } from "../plan/plan.ts";
 import { listDistinctSites, planServedSite } from "../tiers/balancer/plan/servedSite.ts";
 import { readServedSites } from "../state/legacy/readServedSites.ts";

@@ -1,6 +1,5 @@
 import { sortUnique } from "../base/collections.ts";
 import { type Plan, listServers, serverSoftwareOf } from "../plan/plan.ts";
-import { groupBy } from "../plan/lint/report.ts";
 import { type ScriptsWithRoles, selectScriptsForRole, computeScriptsVersion } from "../push/render/scripts.ts";
 import type { Deployed } from "../state/deployed.ts";
 
@@ -11,7 +10,7 @@ export function describeScriptUpgrade(
   { steps: { scripts } }: Pick<Deployed, "steps">,
 ): string[] {
   const servers = listServers(plan).filter(({ id }) => id in scripts);
-  const kinds = [...groupBy(servers, (each) => [each.role, serverSoftwareOf(plan, each)].join()).values()];
+  const kinds = [...Map.groupBy(servers, (each) => [each.role, serverSoftwareOf(plan, each)].join()).values()];
   return kinds.flatMap((members) => {
     const [{ role }, tier] = [members[0]!, serverSoftwareOf(plan, members[0]!)];
     const version = computeScriptsVersion(selectScriptsForRole(all, role, tier));

@@ -5,7 +5,7 @@ import {
   formatIsoDate,
   digestPem,
   earliestCertificateExpiry,
-} from "../tiers/balancer/plan/lint/chain.ts";
+} from "../tiers/balancer/plan/certificateChain.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { DerivedSecrets } from "../secrets/derive.ts";
 import type { Deployed, SecretFingerprints } from "../state/deployed.ts";

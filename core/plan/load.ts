@@ -2,7 +2,7 @@ import type { Problem } from "../config/problems.ts";
 import { UNKNOWN_DEPLOYMENT, type DeployedLayout } from "../config/slots.ts";
 import type { Secrets, Spec } from "../config/spec.ts";
 import { validate } from "../config/validate.ts";
-import { checkPlan, listPlanWarnings } from "./lint/check.ts";
+import { checkPlan, listPlanWarnings } from "./checkPlan.ts";
 import { type Plan, createPlan } from "./plan.ts";
 import { readOwnFiles } from "../hosts/plan/ownConfig/ownFile.ts";
 import { planOwnConfig } from "../hosts/plan/ownConfig/planOwnConfig.ts";

@@ -5,12 +5,10 @@ import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/process/poll.ts";
 import { validate } from "../../core/config/validate.ts";
-import { checkBackendOptions } from "../../core/tiers/balancer/plan/lint/backendOptions.ts";
-import { checkListeners } from "../../core/plan/lint/listeners.ts";
-import { createPlan, type PlannedLoadBalancer } from "../../core/plan/plan.ts";
+import { checkBackendOptions } from "../../core/tiers/balancer/plan/checks/backendOptions.ts";
+import { createPlan } from "../../core/plan/plan.ts";
 import { renderCredentialFiles } from "../../core/tiers/balancer/render/backendOptions.ts";
-import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
-import { checkRenderedFiles } from "../../core/push/render/lint/lint.ts";
+import { assertPlanFollowsSpec } from "../support/oracle/oracle.ts";
 import { CERTIFICATE, type RawStack, specOf, stackOnExistingHosts } from "../support/specs.ts";
 import { createSelfSignedPem } from "./installFiles.ts";
 import { HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
@@ -177,11 +175,9 @@ for (const release of TESTABLE_RELEASES)
       );
     });
 
-    test("the file passes the lint, and HAProxy has no warning", () => {
-      const rendered = checkRenderedFiles(planned, (node) =>
-        renderLoadBalancerFiles(planned, node as PlannedLoadBalancer),
-      );
-      assert.deepEqual([...checkListeners(spec, planned), ...checkBackendOptions(spec, planned), ...rendered], []);
+    test("the file follows the stack file, and HAProxy has no warning", () => {
+      assertPlanFollowsSpec(spec, planned);
+      assert.deepEqual([...checkBackendOptions(spec, planned)], []);
       const check = `chroot ${sandbox.tree.hostPath("")} haproxy -c -dW -f /etc/haproxy/haproxy.cfg`;
       assert.match(sandbox.run(`${check} 2>&1 && echo accepted`), /accepted\n$/);
     });

@@ -25,6 +25,7 @@ export interface GoldenCase {
   role: "load-balancer" | "database" | "app-server";
   /** The OS release whose daemons must accept the files. */
   release: OsRelease;
+  stack: RawStack;
   files: ConfigFile[];
 }
 
@@ -39,7 +40,13 @@ function planStack(raw: RawStack): Plan {
 function createBalancerCase(name: string, raw: RawStack, id: string): GoldenCase {
   const planned = planStack(raw);
   const node = findServerById(planned.loadBalancers, id);
-  return { name, role: "load-balancer", release: node.release, files: renderLoadBalancerFiles(planned, node) };
+  return {
+    name,
+    role: "load-balancer",
+    release: node.release,
+    stack: raw,
+    files: renderLoadBalancerFiles(planned, node),
+  };
 }
 
 function findServerById<T extends { id: string }>(nodes: readonly T[], id: string): T {
@@ -50,7 +57,8 @@ function findServerById<T extends { id: string }>(nodes: readonly T[], id: strin
 
 export function goldenCases(): GoldenCase[] {
   const dual = planStack(dualStack());
-  const hosts = planStack(stackWithExistingAppHosts({ environment: { DATABASE_HOST: "db.example.com" } }));
+  const hostsStack = stackWithExistingAppHosts({ environment: { DATABASE_HOST: "db.example.com" } });
+  const hosts = planStack(hostsStack);
   return [
     ...OS_RELEASES.map((release) => createBalancerCase(`existing-${release}`, stackOnExistingHosts(release), "lb-dc1")),
     ...TESTABLE_RELEASES.map((release) =>
@@ -65,6 +73,7 @@ export function goldenCases(): GoldenCase[] {
       name: "dual-db-dc1",
       role: "database",
       release: "debian-12",
+      stack: dualStack(),
       files: renderDatabaseFiles(dual, findServerById(dual.databases, "db-dc1")),
     },
     createBalancerCase("postgresql-lb-dc1", POSTGRESQL, "lb-dc1"),
@@ -72,24 +81,28 @@ export function goldenCases(): GoldenCase[] {
       name: "postgresql-db-dc1",
       role: "database",
       release: "debian-12",
+      stack: POSTGRESQL,
       files: renderDatabaseFiles(planStack(POSTGRESQL), findServerById(planStack(POSTGRESQL).databases, "db-dc1")),
     },
     {
       name: "dual-db-dc3",
       role: "database",
       release: "debian-12",
+      stack: dualStack(),
       files: renderDatabaseFiles(dual, findServerById(dual.databases, "db-dc3")),
     },
     {
       name: "dual-app-dc1-1",
       role: "app-server",
       release: "debian-12",
+      stack: dualStack(),
       files: renderAppServerFiles(dual, findServerById(dual.appServers, "app-dc1-1"), SAMPLES),
     },
     {
       name: "existing-app-web1",
       role: "app-server",
       release: "debian-12",
+      stack: hostsStack,
       files: renderAppServerFiles(hosts, findServerById(hosts.appServers, "app-web1"), SAMPLES),
     },
   ];

@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { before, test } from "node:test";
 import { until } from "../../clients/process/poll.ts";
-import { checkKeyType } from "../../core/tiers/balancer/plan/lint/checkKeyType.ts";
+import { checkKeyType } from "../../core/tiers/balancer/plan/checks/keyType.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
 import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes.ts";

@@ -3,8 +3,7 @@ import { before, describe, test, type TestContext } from "node:test";
 import { until } from "../../clients/process/poll.ts";
 import { METRICS_PORT } from "../../core/tiers/balancer/plan/haproxy.ts";
 import { createPlan, type Plan } from "../../core/plan/plan.ts";
-import { renderServerFiles } from "../../core/push/render/serverFiles.ts";
-import { checkRenderedFiles } from "../../core/push/render/lint/lint.ts";
+import { assertRenderedFiles } from "../support/oracle/renderedFiles.ts";
 import { appHost, stackOnExistingHosts, type RawStack, specOf } from "../support/specs.ts";
 import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
@@ -51,12 +50,7 @@ for (const release of TESTABLE_RELEASES) {
   };
 
   const open = async (t: TestContext, planned: Plan): Promise<HaproxySandbox> => {
-    assert.deepEqual(
-      checkRenderedFiles(planned, (node) =>
-        node.role === "load-balancer" ? renderServerFiles(planned, node, {}) : [],
-      ),
-      [],
-    );
+    assertRenderedFiles(planned);
     const sandbox = await HaproxySandbox.open(planned, roots[release]);
     t.after(() => sandbox.close());
     return sandbox;

@@ -20,6 +20,9 @@ mRySvnEX3QIgRHBXt7KVzV/8fe/3P+uZjnMxH2j3M33yYRO67vCByik=
 -----END CERTIFICATE-----
 `;
 
+/** A time at which all test certificates are valid. */
+export const NOW = new Date("2026-12-01T00:00:00Z");
+
 /** The default test cluster: three datacenters, and one VIP with an IPv4 and an IPv6 address. */
 export function dualStack(changes: RawStack = {}): RawStack {
   return {

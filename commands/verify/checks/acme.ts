@@ -1,4 +1,4 @@
-import { formatIsoDate } from "../../../core/tiers/balancer/plan/lint/chain.ts";
+import { formatIsoDate } from "../../../core/tiers/balancer/plan/certificateChain.ts";
 import type { Finding } from "../finding.ts";
 import type { AcmeCertificateFacts } from "../gather/facts.ts";
 import type { InspectedServer } from "./vrrp.ts";

@@ -1,12 +1,12 @@
 import { createPrivateKey, type X509Certificate } from "node:crypto";
-import { CERTIFICATE_EXPIRY_WARNING_DAYS } from "../../../core/tiers/balancer/plan/lint/certificates.ts";
+import { CERTIFICATE_EXPIRY_WARNING_DAYS } from "../../../core/tiers/balancer/plan/checks/certificates.ts";
 import {
   parseCertificates,
   formatIsoDate,
   earliestCertificateExpiry,
   findChainDefects,
   checkMissingIssuer,
-} from "../../../core/tiers/balancer/plan/lint/chain.ts";
+} from "../../../core/tiers/balancer/plan/certificateChain.ts";
 import type { Finding } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import type { PushedFile } from "../../../core/state/pushedFiles.ts";

@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { DeployedCluster } from "../../../clients/pulumi/deployed.ts";
 import { ServerFiles } from "../../../core/state/ServerFiles.ts";
-import { parseCertificates } from "../../../core/tiers/balancer/plan/lint/chain.ts";
+import { parseCertificates } from "../../../core/tiers/balancer/plan/certificateChain.ts";
 import type { Finding } from "../finding.ts";
 import { type UrlProbeResult, lacksLocalRoute } from "../gather/endpoints.ts";
 import { listCertificateFiles } from "./certificates.ts";

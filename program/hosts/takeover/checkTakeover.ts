@@ -3,7 +3,6 @@ import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine
 import { HAPROXY_CONFIG_PATH, insertSecrets, KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
 import type { OwnConfigPlan } from "../../../core/hosts/plan/ownConfig/planOwnConfig.ts";
 import { renderOwnConfigFiles } from "../../../core/hosts/render/ownConfig.ts";
-import { groupBy } from "../../../core/plan/lint/report.ts";
 import type { Plan } from "../../../core/plan/plan.ts";
 import { parseHaproxy } from "../../../core/tiers/balancer/parseHaproxy.ts";
 import { findLostHaproxyRules } from "./compareHaproxy.ts";
@@ -125,7 +124,7 @@ function findRulesMissingFromOwnConfig(
   const compare = (existing: ConfigLine[], path: string, listRules: (lines: ConfigLine[]) => DroppedConfigRule[]) => {
     const text = insertSecrets(files.find((file) => file.path === path)!.text, secrets);
     const keyOf = (rule: DroppedConfigRule): string => `${rule.section}\n${rule.text}`;
-    const kept = groupBy(listRules(splitConfigLines(path, text)), keyOf);
+    const kept = Map.groupBy(listRules(splitConfigLines(path, text)), keyOf);
     return listRules(existing).filter((rule) => kept.get(keyOf(rule))?.pop() === undefined);
   };
   return [

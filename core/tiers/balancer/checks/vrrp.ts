@@ -26,7 +26,7 @@ export function* checkVrrp(draft: PartialStackFile): Generator<Problem> {
 
 /** Matches the settings of a `vrrp_instance` that ha-cluster writes itself, or that would break a VIP handover. */
 const RESERVED_SETTING_PATTERN =
-  /^\s*(state|interface|virtual_router_id|priority|advert_int|version|\w+_src_ip|unicast_\w+|virtual_ipaddress\w*|authentication|include\w?|nopreempt|preempt_delay|use_vmac)\b/;
+  /^\s*(state|group|interface|virtual_router_id|priority|advert_int|version|\w+_src_ip|unicast_\w+|virtual_ipaddress\w*|authentication|include\w?|nopreempt|preempt_delay|use_vmac)\b/;
 
 function* checkExtraLines(path: string, lines: readonly (string | undefined)[]): Generator<Problem> {
   let depth = 0;

@@ -1,7 +1,6 @@
 import type { Problem } from "../../../config/problems.ts";
 import { formatNameList, formatKeyPath } from "../../../config/schema/messages.ts";
 import type { Plan } from "../../../plan/plan.ts";
-import { groupBy } from "../../../plan/lint/report.ts";
 import { datacenterOf } from "../../../diff/checks/departures.ts";
 import type { Change } from "../../../diff/change.ts";
 import type { Deployed } from "../../../state/deployed.ts";
@@ -75,7 +74,7 @@ function findMovedGroups(
   const datacenters = deployed.servers.filter(({ role }) => role === "load-balancer").map(({ id }) => datacenterOf(id));
   const moved = new Map<string, string[]>();
   if (kept.length === 0) return moved;
-  for (const [group, servers] of groupBy(plan.appServers, (each) => each.group)) {
+  for (const [group, servers] of Map.groupBy(plan.appServers, (each) => each.group)) {
     if (kept.some(({ planned }) => servers.some(({ id }) => id === planned.id))) continue;
     const old = datacenters.flatMap((datacenter) =>
       leaving

@@ -8,7 +8,7 @@ import {
   parseNetwork,
 } from "../../../config/ip.ts";
 import { toPublicAddress } from "../../../plan/addresses.ts";
-import { digestPem } from "../plan/lint/chain.ts";
+import { digestPem } from "../plan/certificateChain.ts";
 import type { Plan } from "../../../plan/plan.ts";
 import { matchesRequest } from "../plan/routing.ts";
 import {

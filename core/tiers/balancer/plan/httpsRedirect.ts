@@ -1,6 +1,6 @@
 import type { HttpService, Spec } from "../../../config/spec.ts";
 import { findAcmeDomains } from "./acme.ts";
-import { parseCertificates } from "./lint/chain.ts";
+import { parseCertificates } from "./certificateChain.ts";
 
 /**
  * The redirect of a service that doesn't set `redirect`. It applies only to host names for which clients accept the

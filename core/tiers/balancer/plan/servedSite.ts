@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { sortUnique } from "../../../base/collections.ts";
 import type { Backend, Frontend, HaproxyPlan, RoutingRule } from "./haproxy.ts";
 import { certificateCoversHost } from "./httpsRedirect.ts";
-import { parseCertificates } from "./lint/chain.ts";
+import { parseCertificates } from "./certificateChain.ts";
 import type { Plan } from "../../../plan/plan.ts";
 import { listRequestMatches, matchesRequest, type RequestMatch } from "./routing.ts";
 import { HAPROXY_TIMERS } from "./timers.ts";

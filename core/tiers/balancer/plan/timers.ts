@@ -1,3 +1,6 @@
+/** Any single failure must be detected within this many seconds, which is about as long as a user waits for a page. */
+export const MAX_FAILURE_DETECTION_SECONDS = 10;
+
 /** haproxy's timers, in seconds, and its counters; the names are those of the configuration manual. */
 export interface HaproxyTimers {
   connect: number;

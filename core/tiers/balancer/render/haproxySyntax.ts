@@ -19,7 +19,7 @@ export function quoteLogFormat(text: string): string {
   return quoteWord(text.replaceAll("%", "%%"));
 }
 
-/** Ends every raw line from the stack file, so that readers and lint/parse.ts can tell it from a generated line. */
+/** Ends every raw line from the stack file, so that readers can tell it from a generated line. */
 export const EXTRA_LINE_COMMENT = " # extraLines";
 
 /**

@@ -3,9 +3,8 @@ import { test } from "node:test";
 import { deployedLayout } from "../../../../core/diff/deployedLayout.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { validateAndPlan } from "../../../../core/plan/load.ts";
-import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { NOW, dualStack, type RawStack, specOf } from "../../../support/specs.ts";
 import { stateOf } from "../../../support/state.ts";
-import { NOW } from "./planMutations.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
 const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64"];

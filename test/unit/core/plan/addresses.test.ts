@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { networkContainsIp, parseIp, parseNetwork } from "../../../../core/config/ip.ts";
-import { checkPlan } from "../../../../core/plan/lint/check.ts";
+import { checkPlan } from "../../../../core/plan/checkPlan.ts";
 import { type Plan, createPlan, listServers } from "../../../../core/plan/plan.ts";
 import { fc } from "../../../support/randomCases.ts";
 import { dualStack, specOf } from "../../../support/specs.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { checkPlan } from "../../../../core/plan/lint/check.ts";
+import { checkPlan } from "../../../../core/plan/checkPlan.ts";
 import { describePlan } from "../../../../core/plan/describe.ts";
 import { type Plan, createPlan } from "../../../../core/plan/plan.ts";
 import {

@@ -4,7 +4,7 @@ import {
   planDatabaseBackends,
   planDatabaseFrontends,
 } from "../../../../../core/tiers/balancer/plan/databaseProxies.ts";
-import { warnTooManyDatabaseConnections } from "../../../../../core/tiers/balancer/plan/lint/connections.ts";
+import { warnTooManyDatabaseConnections } from "../../../../../core/tiers/database/plan/warnTooManyDatabaseConnections.ts";
 import { createPlan } from "../../../../../core/plan/plan.ts";
 import { summarizeChange } from "../../../../support/summarizeChange.ts";
 import { dualStack, type RawStack, specOf } from "../../../../support/specs.ts";

@@ -6,7 +6,7 @@ import { pinSlots } from "../../../../../core/diff/pinSlots.ts";
 import { deployedLayout } from "../../../../../core/diff/deployedLayout.ts";
 import { validate } from "../../../../../core/config/validate.ts";
 import { describePlan } from "../../../../../core/plan/describe.ts";
-import { checkDecisions } from "../../plan/expected/decisions.ts";
+import { assertPlanFollowsSpec } from "../../../../support/oracle/oracle.ts";
 import { createPlan, listServers } from "../../../../../core/plan/plan.ts";
 import { renderServerFiles } from "../../../../../core/push/render/serverFiles.ts";
 import { DATABASE_ENGINES } from "../../../../../core/tiers/database/engines.ts";
@@ -58,7 +58,7 @@ test("adding or removing a witness changes only the database servers' member lis
         slots[2],
       );
       assert.notEqual(planned.stores.find(({ isBootstrapNode }) => isBootstrapNode)!.datacenter, name);
-      assert.deepEqual(checkDecisions(specOf(now), planned), []);
+      assertPlanFollowsSpec(specOf(now), planned);
       assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
       assert.deepEqual(
         listServers(planned).flatMap(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { renderConfigTextByServer } from "../../../../../core/diff/files.ts";
-import { checkAddresses } from "../../../../../core/plan/lint/addresses.ts";
+import { checkAddresses } from "../../../../../core/plan/checks/addresses.ts";
 import { createPlan } from "../../../../../core/plan/plan.ts";
 import { renderNfsFiles } from "../../../../../core/tiers/storage/render/nfs.ts";
 import { SAMPLES } from "../../../../support/samples.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkBackendOptions } from "../../../../../../core/tiers/balancer/plan/lint/backendOptions.ts";
+import { checkBackendOptions } from "../../../../../../core/tiers/balancer/plan/checks/backendOptions.ts";
 import { createPlan } from "../../../../../../core/plan/plan.ts";
 import { renderHaproxy } from "../../../../../../core/tiers/balancer/render/haproxy.ts";
 import { dualStack, type RawStack, specOf, stackOnExistingHosts } from "../../../../../support/specs.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOTHING_DEPLOYED } from "../../../../../../core/config/slots.ts";
 import type { Spec } from "../../../../../../core/config/spec.ts";
-import { checkPlan, listPlanWarnings } from "../../../../../../core/plan/lint/check.ts";
+import { listPlanWarnings } from "../../../../../../core/plan/checkPlan.ts";
 import { createPlan } from "../../../../../../core/plan/plan.ts";
 import {
   compareBySpecificity,
@@ -12,8 +12,7 @@ import {
   listRequestMatches,
 } from "../../../../../../core/tiers/balancer/plan/routing.ts";
 import { fc } from "../../../../../support/randomCases.ts";
-import { dualStack, specOf } from "../../../../../support/specs.ts";
-import { findFrontend, NOW } from "../../../plan/planMutations.ts";
+import { NOW, dualStack, specOf } from "../../../../../support/specs.ts";
 
 const match: fc.Arbitrary<RequestMatch> = fc.record(
   {
@@ -55,16 +54,6 @@ const specWithSharedPort = (hosts = ["shop.example.com"]): Spec =>
       },
     }),
   );
-
-test("lint finds a rule that gives one service's requests to another", () => {
-  const spec = specWithSharedPort();
-  const planned = createPlan(spec);
-  assert.deepEqual(checkPlan(spec, planned, NOW), []);
-  findFrontend(planned, "lb-dc1", "https-in").rules.reverse();
-  const [problem] = checkPlan(spec, planned, NOW);
-  assert.equal(problem!.path, "services.shop.https");
-  assert.match(problem!.cause, /lb-dc1: is routed to the backend web rather than to the backend shop/);
-});
 
 test("a certificate that does not cover a service's hosts causes a warning", () => {
   const causes = (hosts: string[]): string[] => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { getPlannedVrrpSettings } from "../../../../../../core/tiers/balancer/diff/adverts.ts";
-import { warnSlowFailover } from "../../../../../../core/plan/lint/timers.ts";
+import { warnSlowFailover } from "../../../../../../core/tiers/balancer/plan/checks/slowFailover.ts";
 import { createPlan } from "../../../../../../core/plan/plan.ts";
 import { renderCheckerFiles } from "../../../../../../core/tiers/balancer/render/checker.ts";
 import { fc } from "../../../../../support/randomCases.ts";

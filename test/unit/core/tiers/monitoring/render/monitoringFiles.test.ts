@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createPlan, listServers } from "../../../../../../core/plan/plan.ts";
 import { renderServerFiles } from "../../../../../../core/push/render/serverFiles.ts";
-import { checkRenderedFiles } from "../../../../../../core/push/render/lint/lint.ts";
+import { assertRenderedFiles } from "../../../../../support/oracle/renderedFiles.ts";
 import { SAMPLES } from "../../../../../support/samples.ts";
 import { dualStack, specOf, WITH_WITNESS } from "../../../../../support/specs.ts";
 
@@ -17,10 +17,7 @@ for (const [name, keys] of Object.entries(CLUSTERS))
   test(`turning on alerts opens every server's exporter, and changes no other existing file: ${name}`, () => {
     const before = createPlan(specOf(dualStack(keys)));
     const after = createPlan(specOf(dualStack({ ...keys, monitoring: { alerts: { email } } })));
-    assert.deepEqual(
-      checkRenderedFiles(after, (node) => renderServerFiles(after, node, SAMPLES)),
-      [],
-    );
+    assertRenderedFiles(after);
     for (const [index, node] of listServers(after).entries()) {
       const texts = new Map(renderServerFiles(after, node, SAMPLES).map(({ path, text }) => [path, text]));
       const oldFiles = renderServerFiles(before, listServers(before)[index]!, SAMPLES);
