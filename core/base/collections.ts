@@ -14,3 +14,7 @@ export function omitUndefined<T extends object>(value: T): T {
 export function sortUnique(values: readonly string[]): string[] {
   return [...new Set(values)].sort();
 }
+
+export function omitKeys<T extends object, Key extends keyof T>(value: T, ...keys: Key[]): Omit<T, Key> {
+  return Object.fromEntries(Object.entries(value).filter(([key]) => !keys.includes(key as Key))) as Omit<T, Key>;
+}

@@ -14,3 +14,6 @@ export class EncryptedSecret {
 
 /** The value in `Secrets` for a secret that was not decrypted. It is enough to print a plan, and is never sent to a server. */
 export const ENCRYPTED_PLACEHOLDER = "(encrypted)";
+
+/** The keys of a section of the stack file, with its secrets in plain text. */
+export type Decrypted<T> = T extends EncryptedSecret ? string : { [Key in keyof T]: Decrypted<T[Key]> };

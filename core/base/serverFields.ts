@@ -29,3 +29,6 @@ export function buildServerSchemaFields(servers: string, { resizing, flavorNote,
       .register(docs, { description: `The image of ${servers}`, default: "`image`", effect: IMAGE_EFFECT, ...image }),
   };
 }
+
+/** The keys of a role in the spec, which has a flavor for each datacenter and always an image. */
+export type ResolvedServers<Keys> = Omit<Keys, "flavor" | "image"> & { flavor: Record<string, string>; image: string };

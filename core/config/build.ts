@@ -11,7 +11,7 @@ import { stripKeyComment } from "./checks/authorizedKeys.ts";
 import { stripTrailingSlashes } from "../tiers/balancer/checks/routing.ts";
 import { normalizeDate, servingDatacenterNames } from "./checks/quorum.ts";
 import { resolveRouterIds } from "../tiers/balancer/checks/vrrp.ts";
-import { EncryptedSecret, ENCRYPTED_PLACEHOLDER } from "../base/encrypted.ts";
+import type { EncryptedSecret } from "../base/encrypted.ts";
 import {
   canonicalIp,
   containsNetwork,
@@ -24,140 +24,68 @@ import {
 import { normalizePem } from "./pem.ts";
 import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slots.ts";
 import { MAX_DATACENTERS } from "./schema/datacenters.ts";
-import type { AppServers, HealthCheck, Secrets, Service, Spec, Vip, Vrrp, Machines } from "./spec.ts";
+import type { AppServers, Database, EntryOf, Secrets, Service, Spec, Vip, Vrrp, Machines } from "./spec.ts";
 import { sortedKeys, sortedEntries } from "./schema/draft.ts";
 import type { StackFile } from "./schema/stackFile.ts";
 import { findGroupAccount, findOwnDatabase } from "../tiers/database/users/groupAccounts.ts";
 import type { DatabaseAccess } from "../tiers/database/users/users.ts";
 import type { ExistingHost, SshLogin, OsRelease } from "../hosts/hosts.ts";
-import { normalizeReleasePath, pickAppOptions } from "../tiers/app/options.ts";
+import { normalizeReleasePath } from "../tiers/app/options.ts";
 import { isJarRelease, RELEASE_JAR_NAME } from "../tiers/app/release.ts";
 import { isDnsName } from "./addresses.ts";
 import { type BackendOptions, backendOptionsSchema } from "../tiers/balancer/schema/haproxy.ts";
-import { sortUnique } from "../base/collections.ts";
+import { omitKeys, sortUnique } from "../base/collections.ts";
+import type { ResolvedServers } from "../base/serverFields.ts";
 
 /**
  * Builds the spec from a valid stack file: applies the defaults that depend on other keys, normalizes addresses and
- * sorts lists.
+ * sorts lists. A key that this file does not name passes into the spec as it is, so a secret must be left out by name.
  */
 export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayout = NOTHING_DEPLOYED): Spec {
   const slots = assignAddressSlots(file, deployed);
   const customer = file.customer ?? deployed.customer ?? stack;
   const serving = servingDatacenterNames(file.datacenters);
   const all = sortedEntries(file.datacenters)
-    .map(([name, { availabilityZone = name }]) => ({ name, availabilityZone, slot: slots.datacenters[name]! }))
+    .map(([name, keys]) => ({
+      name,
+      availabilityZone: name,
+      ...omitKeys(keys, "witness"),
+      slot: slots.datacenters[name]!,
+    }))
     .sort((a, b) => a.slot - b.slot);
-  const witness = all.find(({ name }) => !serving.includes(name));
-  const perDatacenter = <T extends string | number>(
-    value: T | Record<string, T>,
-    datacenterNames = serving,
-  ): Record<string, T> =>
-    Object.fromEntries(datacenterNames.map((name) => [name, typeof value === "object" ? value[name]! : value]));
-  const appGroups = sortedEntries(file.appServers).map(
-    ([name, group]) => [name, expandRuntimeShorthand(group)] as const,
-  );
-  return {
+  const datacenters = all.filter(({ name }) => serving.includes(name));
+  const spec: Spec = {
+    ...omitKeys(file, "rootSecret", "formerRootSecret"),
     customer,
     clusterName: file.clusterName ?? customer,
     machines: buildServerSourceSpec(file.machines),
-    ...(file.ownConfig && { ownConfig: { folder: file.ownConfig.folder, ipv6Ports: file.ownConfig.ipv6Ports } }),
-    datacenters: all.filter((each) => each !== witness),
-    ...(witness && { witness }),
-    ...(file.quorumRisk && {
-      quorumRisk: { acceptedBy: file.quorumRisk.acceptedBy, on: normalizeDate(file.quorumRisk.on)! },
-    }),
-    external: {
-      ...buildExternalNetworkSpec(file.external),
-      ...(file.external.ipv6?.slaac && { macAddresses: deployed.macAddresses }),
-      ...(file.external.routed && {
-        routed: { subnetPool: file.external.ipv6?.subnetPool, floatingIps: deployed.routed?.floatingIps ?? {} },
-      }),
-      ...(deployed.pairs !== undefined && { maxAddressPairs: deployed.pairs }),
-    },
+    ownConfig: file.ownConfig && omitKeys(file.ownConfig, "secrets"),
+    datacenters,
+    witness: all.find(({ name }) => !serving.includes(name)),
+    quorumRisk: file.quorumRisk && { ...file.quorumRisk, on: normalizeDate(file.quorumRisk.on)! },
+    external: buildExternalNetworkSpec(file.external, deployed),
     internal: buildInternalNetworkSpec(file.internal, deployed),
     vips: buildVips(file.vips),
     services: sortedEntries(file.services).map(([name, service]) => buildService(name, service, file)),
     clients: { ...file.clients, unlimited: normalizeAndSortCidrs(file.clients.unlimited) },
     haproxy: { ...file.haproxy, acceptProxyFrom: normalizeAndSortCidrs(file.haproxy.acceptProxyFrom ?? []) },
     ...buildCertificates(file),
-    loadBalancers: {
-      flavor: perDatacenter(file.loadBalancers.flavor),
-      image: file.loadBalancers.image ?? file.image,
-      ...(file.loadBalancers.bootVolume && { bootVolume: file.loadBalancers.bootVolume }),
-      packages: file.loadBalancers.packages,
-    },
-    appServers: appGroups.map(([name, group]) => ({
-      name,
-      serversNamed: group.serversNamed ?? name,
-      runtime: group.runtime,
-      capacity: buildRequestCapacity(group),
-      port: group.port,
-      count: countServersByDatacenter(group.perDatacenter, serving),
-      slots: slots.groups[name]!,
-      flavor: perDatacenter(group.flavor),
-      image: group.image ?? file.image,
-      ...(group.bootVolume && { bootVolume: group.bootVolume }),
-      ...(group.release !== undefined && { release: group.release }),
-      ...(group.keepReleases !== undefined && { keepReleases: group.keepReleases }),
-      ...(group.migrate !== undefined && { migrate: group.migrate }),
-      ...(group.readsPasswordFile && { readsPasswordFile: true }),
-      uses: sortUnique(group.uses),
-      ...(group.shared && { shared: sortUnique(group.shared.map(normalizeReleasePath)) }),
-      ...(group.database !== undefined &&
-        findGroupAccount(group) &&
-        !group.readsPasswordFile && { connectionUrls: true }),
-      ...pickAppOptions(group),
-      ...(isJarRelease(group.release) && group.command === undefined && { jar: RELEASE_JAR_NAME }),
-      ...buildWorkers(group.workers),
-      environment: sortedEntries(group.environment),
-      secrets: sortedKeys(group.secrets).sort(),
-      addresses: sortedAddresses(group.addresses ?? []),
-      hosts: buildApplicationHosts(group.hosts),
-    })),
-    database: {
-      engine: file.database.engine,
-      port: file.database.port ?? getDatabaseEngine(file.database).ports.clients.port,
-      ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
-      ...(file.database.idleTimeout !== undefined && { idleTimeout: file.database.idleTimeout }),
-      ...(file.database.diskReserve !== undefined && { diskReserve: file.database.diskReserve }),
-      ...(file.database.settings && { serverSettings: file.database.settings }),
-      ...buildDatabaseAccess(file),
-      settings: pickEngineSettings(file.database),
-      flavor: perDatacenter(file.database.flavor, sortedKeys(file.datacenters)),
-      image: file.database.image ?? file.image,
-      ...(file.database.bootVolume && { bootVolume: file.database.bootVolume }),
-    },
-    ...(file.backup && { backup: buildBackup(file.backup) }),
+    loadBalancers: resolveServers(file.loadBalancers, file, serving),
+    appServers: sortedKeys(file.appServers).map((name) => buildAppGroup(name, file, slots.groups[name]!)),
+    database: buildDatabase(file),
+    backup: file.backup && buildBackup(file.backup),
     stores: sortedEntries(file.stores).map(([name, keys]) => {
-      const { flavor, image = file.image, bootVolume, ...settings } = keys!;
-      return {
-        name,
-        settings,
-        flavor: perDatacenter(flavor, sortedKeys(file.datacenters)),
-        image,
-        ...(bootVolume && { bootVolume }),
-      };
+      const { flavor, image, bootVolume, ...settings } = resolveServers(keys!, file);
+      return { name, settings, flavor, image, bootVolume };
     }),
-    ...(file.storage?.nfs !== undefined && { nfsExport: file.storage.nfs.replace(/(?<!:)\/+$/, "") }),
-    ...(file.storage &&
-      file.storage.nfs === undefined && {
-        storage: {
-          ...file.storage,
-          size: file.storage.size!,
-          disk: file.storage.disk === undefined ? undefined : perDatacenter(file.storage.disk),
-          datacenters:
-            file.storage.datacenters ??
-            (typeof file.storage.disk === "object"
-              ? sortedKeys(file.storage.disk)
-              : all.flatMap((each) => (each === witness ? [] : each.name)).slice(0, 2)),
-          flavor: perDatacenter(file.storage.flavor, sortedKeys(file.datacenters)),
-          image: file.storage.image ?? file.image,
-          volumeZone: file.storage.volumeZone === undefined ? undefined : perDatacenter(file.storage.volumeZone),
-        },
-      }),
+    nfsExport: file.storage?.nfs?.replace(/(?<!:)\/+$/, ""),
+    storage: buildStorage(
+      file,
+      datacenters.map(({ name }) => name),
+    ),
     vrrp: buildVrrp(file),
     ssh: {
-      user: file.ssh.user,
+      ...file.ssh,
       allowedFrom: normalizeAndSortCidrs(file.ssh.allowedFrom),
       authorizedKeys: sortedEntries(file.ssh.authorizedKeys).map(([name, line]) => ({
         name,
@@ -165,64 +93,124 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
       })),
     },
     monitoring: {
+      ...omitKeys(file.monitoring, "alerts"),
       from: normalizeAndSortCidrs(file.monitoring.from),
-      ...(file.monitoring.exposeServers && { exposeServers: true }),
-      ...(file.monitoring.alerts && { receivers: listReceivers(file.monitoring.alerts) }),
+      exposeServers: file.monitoring.exposeServers || undefined,
+      receivers: file.monitoring.alerts && listReceivers(file.monitoring.alerts),
     },
-    interfaces: file.interfaces,
-    mayReplace: [...file.mayReplace].sort(),
-    mayDelete: [...file.mayDelete].sort(),
+    mayReplace: file.mayReplace.toSorted(),
+    mayDelete: file.mayDelete.toSorted(),
     mayDestroy: file.mayDestroy !== undefined,
     nameservers: file.nameservers.map(canonicalIp),
-    secretVersions: file.secretVersions,
+  };
+  // Parts of the spec are compared with the Pulumi state, which stores no undefined properties.
+  return JSON.parse(JSON.stringify(spec)) as Spec;
+}
+
+function perDatacenter(value: string | Record<string, string>, datacenters: string[]): Record<string, string> {
+  return Object.fromEntries(datacenters.map((name) => [name, typeof value === "object" ? value[name]! : value]));
+}
+
+function resolveServers<Keys extends Pick<StackFile["loadBalancers"], "flavor" | "image">>(
+  keys: Keys,
+  file: StackFile,
+  datacenters = sortedKeys(file.datacenters),
+): ResolvedServers<Keys> {
+  return { ...keys, flavor: perDatacenter(keys.flavor, datacenters), image: keys.image ?? file.image };
+}
+
+function buildAppGroup(name: string, file: StackFile, slots: number[]): AppServers {
+  const group = expandRuntimeShorthand(file.appServers[name]!);
+  const serving = servingDatacenterNames(file.datacenters);
+  const namesDatabase = group.database !== undefined && findGroupAccount(group) !== undefined;
+  return {
+    name,
+    serversNamed: name,
+    ...(namesDatabase && !group.readsPasswordFile && { connectionUrls: true }),
+    ...resolveServers(omitKeys(group, "processes", "threads", "perDatacenter"), file, serving),
+    capacity: buildRequestCapacity(group),
+    count: countServersByDatacenter(group.perDatacenter, serving),
+    slots,
+    uses: sortUnique(group.uses),
+    shared: group.shared && sortUnique(group.shared.map(normalizeReleasePath)),
+    ...(isJarRelease(group.release) && group.command === undefined && { jar: RELEASE_JAR_NAME }),
+    ...buildWorkers(group.workers),
+    environment: sortedEntries(group.environment),
+    secrets: sortedKeys(group.secrets),
+    addresses: sortedAddresses(group.addresses ?? []),
+    hosts: sortedEntries(group.hosts).map(([hostname, host]) =>
+      buildHost({ ...host, hostname }, canonicalIp(host.internal)),
+    ),
   };
 }
 
+function buildDatabase(file: StackFile): Database {
+  const { database } = file;
+  return {
+    ...resolveServers(omitKeys(database, "databases", "users"), file),
+    port: database.port ?? getDatabaseEngine(database).ports.clients.port,
+    serverSettings: database.settings,
+    access: buildDatabaseAccess(file),
+    settings: pickEngineSettings(database),
+  };
+}
+
+/** @param serving the datacenters other than the witness, in slot order */
+function buildStorage(file: StackFile, serving: string[]): Spec["storage"] {
+  if (!file.storage || file.storage.nfs !== undefined) return undefined;
+  const { size, disk, datacenters, volumeZone } = file.storage;
+  return {
+    ...resolveServers(file.storage, file),
+    size: size!,
+    disk: disk === undefined ? undefined : perDatacenter(disk, serving),
+    datacenters: datacenters ?? (typeof disk === "object" ? sortedKeys(disk) : serving.slice(0, 2)),
+    volumeZone: volumeZone === undefined ? undefined : perDatacenter(volumeZone, serving),
+  };
+}
+
+/** Collects the secrets. `String` turns one that is still encrypted into a placeholder. */
 export function buildSecrets(file: StackFile): Secrets {
   const environments = Object.fromEntries(
     sortedEntries(file.appServers).flatMap(([name, { secrets }]) => {
-      const variables = sortedEntries(secrets).map(
-        ([variable, value]) => [variable, plaintextOrPlaceholder(value).trimEnd()] as const,
-      );
+      const variables = sortedEntries(secrets).map(([variable, value]) => [variable, String(value).trimEnd()] as const);
       return variables.length === 0 ? [] : [[name, Object.fromEntries(variables)] as const];
     }),
   );
   const users = sortedEntries(file.database.users).map(
-    ([name, { password }]) => [name, plaintextOrPlaceholder(password).trim()] as const,
+    ([name, { password }]) => [name, String(password).trim()] as const,
   );
   return {
     ...(users.length > 0 && { userPasswords: Object.fromEntries(users) }),
     ...buildHttpUsers(file),
     ...buildAlertReceivers(file),
-    root: plaintextOrPlaceholder(file.rootSecret),
+    root: String(file.rootSecret),
     ...(file.ownConfig && {
       ownConfig: Object.fromEntries(
         sortedEntries(file.ownConfig.secrets).map(([name, value]) => [
           name,
-          plaintextOrPlaceholder(value).replaceAll(/\r|[\r\n]+$/g, ""),
+          String(value).replaceAll(/\r|[\r\n]+$/g, ""),
         ]),
       ),
     }),
-    ...(file.formerRootSecret !== undefined && { formerRoot: plaintextOrPlaceholder(file.formerRootSecret) }),
+    ...(file.formerRootSecret !== undefined && { formerRoot: String(file.formerRootSecret) }),
     certificateKeys: Object.fromEntries(
       sortedEntries(file.certificates).flatMap(([name, { privateKey }]) =>
-        privateKey === undefined ? [] : [[name, normalizePem(plaintextOrPlaceholder(privateKey))] as const],
+        privateKey === undefined ? [] : [[name, normalizePem(String(privateKey))] as const],
       ),
     ),
     ...(Object.keys(environments).length > 0 && { environments }),
     ...(file.machines.privateKey !== undefined && {
-      sshPrivateKey: normalizePem(plaintextOrPlaceholder(file.machines.privateKey)),
+      sshPrivateKey: normalizePem(String(file.machines.privateKey)),
     }),
-    ...(file.vrrp.password !== undefined && { vrrpPassword: plaintextOrPlaceholder(file.vrrp.password).trim() }),
+    ...(file.vrrp.password !== undefined && { vrrpPassword: String(file.vrrp.password).trim() }),
     ...(file.backup && {
       backup: {
-        password: plaintextOrPlaceholder(file.backup.password).trim(),
-        privateKey:
-          file.backup.privateKey === undefined ? "" : normalizePem(plaintextOrPlaceholder(file.backup.privateKey)),
+        password: String(file.backup.password).trim(),
+        privateKey: file.backup.privateKey === undefined ? "" : normalizePem(String(file.backup.privateKey)),
         ...(file.backup.s3 && {
           s3: {
             accessKeyId: file.backup.s3.accessKeyId,
-            secretAccessKey: plaintextOrPlaceholder(file.backup.s3.secretAccessKey).trim(),
+            secretAccessKey: String(file.backup.s3.secretAccessKey).trim(),
           },
         }),
       },
@@ -230,9 +218,10 @@ export function buildSecrets(file: StackFile): Secrets {
   };
 }
 
+/** The state holds a fingerprint of the result's JSON, so the order of the properties must not change. */
 function buildAlertReceivers({ monitoring: { alerts } }: StackFile): Pick<Secrets, "alerts"> {
   if (!alerts) return {};
-  const read = (secret: string | EncryptedSecret): string => plaintextOrPlaceholder(secret).trim();
+  const read = (secret: string | EncryptedSecret): string => String(secret).trim();
   const { email, webhook, heartbeat, slack, discord, teams, telegram, pagerduty, pushover, criticalOnly } = alerts;
   return {
     alerts: {
@@ -255,13 +244,13 @@ function buildHttpUsers({ services }: StackFile): Pick<Secrets, "httpUsers"> {
   for (const [name, { basicAuth, stats }] of sortedEntries(services)) {
     for (const [key, users] of Object.entries({ basicAuth, "stats.users": stats?.users })) {
       for (const [user, password] of sortedEntries(users))
-        (httpUsers[`services.${name}.${key}`] ??= {})[user] = plaintextOrPlaceholder(password).trim();
+        (httpUsers[`services.${name}.${key}`] ??= {})[user] = String(password).trim();
     }
   }
   return Object.keys(httpUsers).length > 0 ? { httpUsers } : {};
 }
 
-function buildDatabaseAccess({ database, appServers }: StackFile): { access?: DatabaseAccess } {
+function buildDatabaseAccess({ database, appServers }: StackFile): DatabaseAccess | undefined {
   const accounts = Object.values(appServers)
     .filter(findOwnDatabase)
     .map((group) => findGroupAccount(group)!);
@@ -275,35 +264,25 @@ function buildDatabaseAccess({ database, appServers }: StackFile): { access?: Da
     reads: sortUnique([...reads, ...writes]),
     writes: sortUnique(writes),
   }));
-  return databases.length + users.length === 0 ? {} : { access: { databases: sortUnique(databases), users } };
+  return databases.length + users.length === 0 ? undefined : { databases: sortUnique(databases), users };
 }
 
-function buildBackup(keys: StackFile["backup"] & {}): Backup {
-  const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = DEFAULT_KEEP_DAYS, logDays } = keys;
-  const sshDestination = host !== undefined && { ssh: { host, port, user: user!, hostKey: stripKeyComment(hostKey!) } };
-  const { s3, testEveryDays } = keys;
-  const s3Destination = s3 && {
-    s3: {
-      url: `${s3.endpoint.replace(/\/$/, "")}/${s3.bucket}`,
-      ...(s3.region !== undefined && { region: s3.region }),
-      ...(s3.caCertificate !== undefined && { caCertificate: normalizePem(s3.caCertificate) }),
-    },
-  };
+function buildBackup({ host, port, user, hostKey, s3, ...keys }: StackFile["backup"] & {}): Backup {
   return {
-    ...sshDestination,
-    ...s3Destination,
-    ...(testEveryDays > 0 && { testEveryDays }),
-    path,
-    appendOnly,
-    hour,
-    everyHours,
-    keepDays,
-    logDays,
+    ...omitKeys(keys, "password", "privateKey"),
+    ssh: host === undefined ? undefined : { host, port, user: user!, hostKey: stripKeyComment(hostKey!) },
+    s3: s3 && {
+      url: `${s3.endpoint.replace(/\/$/, "")}/${s3.bucket}`,
+      region: s3.region,
+      caCertificate: s3.caCertificate && normalizePem(s3.caCertificate),
+    },
+    testEveryDays: keys.testEveryDays || undefined,
+    keepDays: keys.keepDays ?? DEFAULT_KEEP_DAYS,
     method: keys.method as Backup["method"],
   };
 }
 
-function buildRequestCapacity(group: StackFile["appServers"][string]): RequestCapacity {
+function buildRequestCapacity(group: EntryOf<"appServers">): RequestCapacity {
   const { capacity } = getAppRuntime(group);
   if (group.processes === undefined && group.threads === undefined) return capacity;
   return { processes: group.processes ?? capacity.processes, threads: group.threads ?? capacity.threads };
@@ -324,45 +303,40 @@ function buildVrrp({ vrrp, machines }: StackFile): Vrrp {
     vrrp.advertInterval ?? (needsVersion2 ? ADVERT_INTERVAL_SECONDS.version2 : ADVERT_INTERVAL_SECONDS.default);
   const chosen = version ?? (Number.isInteger(advertInterval) ? 2 : 3);
   return {
+    ...omitKeys(vrrp, "firstRouterId", "password"),
     advertInterval,
     routerIds: resolveRouterIds(vrrp.firstRouterId, vrrp.routerIds),
     version: chosen === 2 ? 2 : 3,
     authentication: authentication && chosen === 2,
     transport: transport === "multicast" ? "multicast" : "unicast",
-    ...(vrrp.extraLines && { extraLines: vrrp.extraLines }),
   };
 }
 
-function plaintextOrPlaceholder(secret: string | EncryptedSecret): string {
-  return secret instanceof EncryptedSecret ? ENCRYPTED_PLACEHOLDER : secret;
-}
-
-function buildExternalNetworkSpec({
-  network,
-  ipv4,
-  ipv6,
-  reserveVips,
-  vipRanges,
-}: StackFile["external"]): Spec["external"] {
+function buildExternalNetworkSpec(external: StackFile["external"], deployed: DeployedLayout): Spec["external"] {
+  const { ipv4, ipv6 } = external;
   return {
-    network,
+    ...external,
+    routed: external.routed
+      ? { subnetPool: ipv6?.subnetPool, floatingIps: deployed.routed?.floatingIps ?? {} }
+      : undefined,
     ipv4: {
+      ...ipv4,
       cidr: canonicalNetwork(ipv4.cidr),
       gateway: canonicalIp(ipv4.gateway),
-      ...(ipv4.loadBalancers && { loadBalancers: expandLoadBalancerIpRanges(ipv4.loadBalancers) }),
-      ...buildPreviousSubnetSetting(ipv4),
+      loadBalancers: ipv4.loadBalancers && expandLoadBalancerIpRanges(ipv4.loadBalancers),
+      former: ipv4.former && canonicalNetwork(ipv4.former),
     },
-    ...(ipv6 && {
-      ipv6: {
-        prefix: canonicalNetwork(ipv6.prefix),
-        gateway: canonicalIp(ipv6.gateway),
-        ...(ipv6.firstSubnet !== undefined && { firstSubnet: canonicalNetwork(ipv6.firstSubnet) }),
-        ...(ipv6.slaac && { slaac: true }),
-        ...buildPreviousSubnetSetting(ipv6),
-      },
-    }),
-    reserveVips,
-    vipRanges: normalizeAndSortCidrs(vipRanges),
+    ipv6: ipv6 && {
+      ...omitKeys(ipv6, "subnetPool"),
+      prefix: canonicalNetwork(ipv6.prefix),
+      gateway: canonicalIp(ipv6.gateway),
+      firstSubnet: ipv6.firstSubnet && canonicalNetwork(ipv6.firstSubnet),
+      slaac: ipv6.slaac || undefined,
+      former: ipv6.former && canonicalNetwork(ipv6.former),
+    },
+    vipRanges: normalizeAndSortCidrs(external.vipRanges),
+    macAddresses: ipv6?.slaac ? deployed.macAddresses : undefined,
+    maxAddressPairs: deployed.pairs,
   };
 }
 
@@ -375,72 +349,66 @@ function expandLoadBalancerIpRanges(spans: string[]): string[] {
   return found;
 }
 
-function buildPreviousSubnetSetting({ former }: { former?: string | undefined }): { former?: string } {
-  return former === undefined ? {} : { former: canonicalNetwork(former) };
-}
-
 /**
  * Builds the internal network's spec. The original subnet (`builtAs`) falls back to `cidr` if `cidr` does not contain
  * it; core/diff/checks/identity.ts refuses such a change.
  */
 function buildInternalNetworkSpec(
-  { cidr, vip, gateway, builtAs }: StackFile["internal"],
+  { cidr, vip, gateway, builtAs, ...keys }: StackFile["internal"],
   deployed: DeployedLayout,
 ): Spec["internal"] {
   const current = parseNetwork(cidr)!;
   const first = parseNetwork(builtAs ?? deployed.internal ?? cidr);
   return {
+    ...keys,
     cidr: formatNetwork(current),
     builtAs: formatNetwork(first && containsNetwork(current, first) ? first : current),
     vip: canonicalIp(vip),
-    ...(gateway !== undefined && { gateway: canonicalIp(gateway) }),
+    gateway: gateway && canonicalIp(gateway),
   };
 }
 
 function buildVips(vips: StackFile["vips"]): Vip[] {
   const isOnlyVip = sortedKeys(vips).length === 1;
-  const entries = sortedEntries(vips).map(([name, { ipv4, ipv6, primary, advertised }]): Vip => ({
+  const entries = sortedEntries(vips).map(([name, { primary = isOnlyVip, ipv4, ipv6, ...keys }]): Vip => ({
     name,
-    primary: primary ?? isOnlyVip,
-    advertised: advertised ?? primary ?? isOnlyVip,
-    ...(ipv4 !== undefined && { ipv4: canonicalIp(ipv4) }),
-    ...(ipv6 !== undefined && { ipv6: canonicalIp(ipv6) }),
+    primary,
+    advertised: primary,
+    ...omitKeys(keys, "slot"),
+    ipv4: ipv4 && canonicalIp(ipv4),
+    ipv6: ipv6 && canonicalIp(ipv6),
   }));
   return [...entries.filter((vip) => vip.primary), ...entries.filter((vip) => !vip.primary)];
 }
 
-function buildService(name: string, service: StackFile["services"][string], file: StackFile): Service {
-  const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? sortedKeys(file.vips));
+function buildService(name: string, service: EntryOf<"services">, file: StackFile): Service {
+  const { tcp, sni, https, certificate, healthCheck = {}, ...keys } = service;
   const base = {
     name,
-    vips: sortUnique(configured),
+    ...omitKeys(keys, ...backendOptionsSchema.keyof().options),
+    vips: sortUnique([service.vips ?? sortedKeys(file.vips)].flat()),
     servers: service.servers ?? sortedKeys(file.appServers)[0]!,
     timeouts: service.timeouts ?? {},
-    ...(service.maxConnectionsPerServer !== undefined && { maxConnectionsPerServer: service.maxConnectionsPerServer }),
-    ...buildTcpCheck(service),
-    ...buildBackendOptions(service),
+    tcpCheck: buildTcpCheck(service),
+    options: buildBackendOptions(service),
   };
-  const hosts = sortUnique((service.sni ?? service.hosts ?? []).map((host) => host.toLowerCase()));
-  if (service.tcp !== undefined)
-    return { ...base, kind: "tcp", port: service.tcp, ...(hosts.length > 0 && { sni: hosts }) };
-  // A password is never requested over plain HTTP if HTTPS is available.
-  const redirect = service.basicAuth && service.http && service.https ? true : service.redirect;
+  const hosts = sortUnique((sni ?? service.hosts ?? []).map((host) => host.toLowerCase()));
+  if (tcp !== undefined) return { ...base, kind: "tcp", port: tcp, sni: hosts.length > 0 ? hosts : undefined };
   return {
     ...base,
     kind: "http",
-    ...(service.http !== undefined && { http: service.http }),
-    ...(service.https !== undefined && { https: { port: service.https, certificate: service.certificate! } }),
+    https: https === undefined ? undefined : { port: https, certificate: certificate! },
     hosts,
     paths: sortUnique((service.paths ?? []).map(stripTrailingSlashes)),
-    ...(redirect !== undefined && { redirect }),
-    healthCheck: base.tcpCheck ? {} : buildHealthCheck(service.healthCheck),
-    ...(service.maxUploadsPerClient !== undefined && { maxUploadsPerClient: service.maxUploadsPerClient }),
+    // A password is never requested over plain HTTP if HTTPS is available.
+    redirect: service.basicAuth && service.http && https ? true : service.redirect,
+    healthCheck: base.tcpCheck ? {} : typeof healthCheck === "string" ? { path: healthCheck } : healthCheck,
     underscoresInHeaders: service.underscoresInHeaders ?? false,
     trustedProxies: normalizeAndSortCidrs(service.trustedProxies ?? []),
   };
 }
 
-function buildBackendOptions(service: StackFile["services"][string]): Pick<Service, "options"> {
+function buildBackendOptions(service: EntryOf<"services">): BackendOptions | undefined {
   // Parsing keeps only the keys that backendOptionsSchema defines.
   const { basicAuth, stats, ...keys } = backendOptionsSchema.parse(service);
   const options: BackendOptions = {
@@ -451,20 +419,16 @@ function buildBackendOptions(service: StackFile["services"][string]): Pick<Servi
   for (const key of ["allow", "deny", "maintenanceAllow"] as const)
     options[key] &&= normalizeAndSortCidrs(options[key]);
   if (options.serverTls?.ca !== undefined) options.serverTls.ca = normalizePem(options.serverTls.ca);
-  return Object.keys(options).length > 0 ? { options } : {};
+  return Object.keys(options).length > 0 ? options : undefined;
 }
 
-function buildTcpCheck({ healthCheck, tcp, grpc }: StackFile["services"][string]): Pick<Service, "tcpCheck"> {
-  if (healthCheck === "none") return { tcpCheck: "none" };
-  if (healthCheck === "tcp" || (healthCheck === undefined && grpc)) return { tcpCheck: {} };
-  if (typeof healthCheck !== "object") return {};
+function buildTcpCheck({ healthCheck, tcp, grpc }: EntryOf<"services">): Service["tcpCheck"] {
+  if (healthCheck === "none") return "none";
+  if (healthCheck === "tcp" || (healthCheck === undefined && grpc)) return {};
+  if (typeof healthCheck !== "object") return undefined;
   const { path, host, status, ...tcpCheck } = healthCheck;
-  if ((path ?? host ?? status) !== undefined) return {};
-  return grpc || (tcp ?? tcpCheck.send ?? tcpCheck.expect) !== undefined ? { tcpCheck } : {};
-}
-
-function buildHealthCheck(configured: StackFile["services"][string]["healthCheck"] = {}): HealthCheck {
-  return typeof configured === "string" ? { path: configured } : configured;
+  if ((path ?? host ?? status) !== undefined) return undefined;
+  return grpc || (tcp ?? tcpCheck.send ?? tcpCheck.expect) !== undefined ? tcpCheck : undefined;
 }
 
 function sortedAddresses(texts: string[]): string[] {
@@ -489,22 +453,16 @@ function normalizeAndSortCidrs(texts: string[]): string[] {
 
 type StackFileLoadBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>[string];
 
-type StackFileAppHosts = StackFile["appServers"][string]["hosts"];
-
 function buildServerSourceSpec(machines: StackFile["machines"]): Machines {
-  const { source, hostKeys = {}, configureIpv6, acceptLostRules, loadBalancers } = machines;
+  const { source, hostKeys = {}, loadBalancers, ...keys } = machines;
   if (source === "dedicated") return { source, hostKeys };
   if (source !== "existing") return { source: "openstack" };
   const hosts = sortedEntries(loadBalancers).map(([datacenter, balancer]) => {
     const { ipv4, ipv6 } = balancer.external;
-    const external = { ipv4: canonicalIp(ipv4), ...(ipv6 !== undefined && { ipv6: canonicalIp(ipv6) }) };
+    const external = { ipv4: canonicalIp(ipv4), ipv6: ipv6 && canonicalIp(ipv6) };
     return { ...buildHost({ ...balancer, datacenter }, external.ipv4), external };
   });
-  return { source, configureIpv6, acceptLostRules, hosts };
-}
-
-function buildApplicationHosts(hosts: StackFileAppHosts): ExistingHost[] {
-  return sortedEntries(hosts).map(([hostname, host]) => buildHost({ ...host, hostname }, canonicalIp(host.internal)));
+  return { source, ...omitKeys(keys, "privateKey"), hosts };
 }
 
 /** @param defaultAddress the address for SSH if the host has no `address` key */
@@ -519,7 +477,7 @@ function buildHost(
     release: host.release as OsRelease,
     internal: canonicalIp(host.internal),
     login: { host: host.address ?? defaultAddress, ...login(host) },
-    ...(host.jump && { jump: { host: host.jump.host, ...login(host.jump) } }),
+    jump: host.jump && { host: host.jump.host, ...login(host.jump) },
   };
 }
 
@@ -536,9 +494,7 @@ function buildCertificates(file: StackFile): Pick<Spec, "certificates" | "acmeCe
   };
 }
 
-function buildWorkers(
-  workers: StackFile["appServers"][string]["workers"],
-): Pick<AppServers, "workers" | "singletonWorkers"> {
+function buildWorkers(workers: EntryOf<"appServers">["workers"]): Pick<AppServers, "workers" | "singletonWorkers"> {
   const entries = sortedEntries(workers);
   const singletonWorkers = entries.flatMap(([name, each]) => (typeof each !== "string" && each.singleton ? name : []));
   return {

@@ -1,23 +1,16 @@
+import type { z } from "zod";
+import type { backupSchema } from "./schema.ts";
+
+type BackupKeys = Omit<NonNullable<z.output<typeof backupSchema>>, "password" | "privateKey">;
+
 /** The backup destination and schedule; see docs/backups.md. */
-export interface Backup {
-  /** The backup host's SSH settings. Without `ssh` and `s3`, {@link path} is on a mounted, shared file system. */
+export interface Backup extends Omit<BackupKeys, keyof BackupHost | "s3" | "testEveryDays"> {
+  /** The backup host's SSH settings. Without `ssh` and `s3`, `path` is on a mounted, shared file system. */
   ssh?: BackupHost;
   s3?: BackupBucket;
-  /** The path of the restic repository. */
-  path: string;
-  /** Whether the backup host runs rclone in append-only mode instead of SFTP. */
-  appendOnly: boolean;
-  /** An hour of the day, in UTC, at which a backup is due. */
-  hour: number;
-  /** The hours between backups: a divisor of 24. */
-  everyHours: number;
   /** The days between scheduled test restores. Absent if they are turned off. */
   testEveryDays?: number;
-  /** Backups that are this many days older than the newest one are removed. */
   keepDays: number;
-  /** For how many days point-in-time recovery is possible. 0 disables log archiving. */
-  logDays: number;
-  /** Whether SQL databases are backed up as one dump each, or together as data files. */
   method: "dump" | "physical";
 }
 

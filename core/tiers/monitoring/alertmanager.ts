@@ -1,12 +1,7 @@
 import { type ConfigFile, file, secretFile } from "../../base/file.ts";
 import { HEARTBEAT_ALERT, MONITORING_DIR, TEST_ALERT } from "./monitoring.ts";
-import {
-  type AlertReceivers,
-  type EmailReceiver,
-  INTEGRATIONS,
-  listReceivers,
-  type ReceiverName,
-} from "./receivers.ts";
+import { INTEGRATIONS, listReceivers, type ReceiverName } from "./receivers.ts";
+import type { AlertReceivers, EmailReceiver } from "./schema.ts";
 
 export const ALERTMANAGER_CONFIG_FILE = "/etc/ha-cluster/secrets/alertmanager.json";
 

@@ -1,4 +1,6 @@
+import type { z } from "zod";
 import type { ReceiverName } from "./receivers.ts";
+import type { monitoringSchema } from "./schema.ts";
 
 /** The folder of the monitoring configuration. The daemons could not read it in /etc/ha-cluster, which is private. */
 export const MONITORING_DIR = "/etc/prometheus/ha-cluster";
@@ -40,10 +42,7 @@ export const NODE_METRICS_BACKEND = "metrics.servers";
 
 export const formatNodeMetricsPath = (hostname: string): string => `/servers/${hostname}/metrics`;
 
-export interface MonitoringSpec {
-  /** Networks that may read metrics on the load balancers' external addresses. */
-  from: string[];
-  /** Whether those networks may also read the servers' metrics. */
+export interface MonitoringSpec extends Omit<z.output<typeof monitoringSchema>, "alerts" | "exposeServers"> {
   exposeServers?: true;
   /** Set if there are alerts. The receivers' settings are among the secrets. */
   receivers?: ReceiverName[];

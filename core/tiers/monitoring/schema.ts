@@ -1,4 +1,5 @@
 import { z } from "zod";
+import type { Decrypted } from "../../base/encrypted.ts";
 import {
   booleanSchema,
   docs,
@@ -135,6 +136,9 @@ const alertsSchema = section(
   },
   { mayBeNone: true, hidden: true },
 );
+
+export type AlertReceivers = Decrypted<z.output<typeof alertsSchema>>;
+export type EmailReceiver = NonNullable<AlertReceivers["email"]>;
 
 export const monitoringSchema = section("a map of monitoring settings", "{ from: [203.0.113.9] }", {
   from: listOf(text("a network", "203.0.113.9"), "networks", '[203.0.113.9, "2001:db8:9::/64"]')

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
-import type { BootVolume } from "../../base/bootVolume.ts";
+import type { z } from "zod";
+import type { ResolvedServers } from "../../base/serverFields.ts";
 import type { DebianLimit } from "../debianLimit.ts";
+import type { storageSchema } from "./schema.ts";
 
 /* Names, paths and ports of the shared storage tier. The scripts in node/ use the same values. */
 
@@ -49,20 +51,11 @@ export const STORAGE_SERVICES = ["corosync", "sbd", "pacemaker"];
 export const STORAGE_HELD_PACKAGES = ["^corosync$", "^pacemaker", "^sbd$", "^drbd-utils$", "^nfs-", "^rpcbind$"];
 
 /** The validated `storage` section of the stack file. */
-export interface StorageSpec {
-  /** The size of each data node's volume, in GiB. */
+export interface StorageSpec extends ResolvedServers<Omit<NonNullable<z.output<typeof storageSchema>>, "nfs">> {
   size: number;
-  /** The two datacenters with a data node. The third datacenter has the quorum node. */
   datacenters: string[];
-  flavor: Record<string, string>;
-  image: string;
-  bootVolume?: BootVolume;
-  volumeType?: string;
-  /** The Cinder availability zone, by datacenter. Defaults to the zone of the datacenter's servers. */
   volumeZone?: Record<string, string>;
-  /** On dedicated hosts, the path of each data node's disk, by datacenter. */
   disk?: Record<string, string>;
-  backup?: boolean;
 }
 
 /** The disk of a data node that is a dedicated host. */

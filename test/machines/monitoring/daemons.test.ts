@@ -9,7 +9,7 @@ import { renderFloatingIpTargets } from "../../../core/tiers/monitoring/render/m
 import { renderServerSecrets } from "../../../core/push/render/secrets.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import { FLOATING_IP_TARGETS_FILE, TEST_ALERT } from "../../../core/tiers/monitoring/monitoring.ts";
-import type { AlertReceivers } from "../../../core/tiers/monitoring/receivers.ts";
+import type { AlertReceivers } from "../../../core/tiers/monitoring/schema.ts";
 import { readAlerts } from "../../../commands/alerts/readAlerts.ts";
 import { RecordingReceivers } from "../../support/alertReceivers.ts";
 import { SAMPLES } from "../../support/samples.ts";

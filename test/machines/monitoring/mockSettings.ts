@@ -1,4 +1,4 @@
-import type { AlertReceivers } from "../../../core/tiers/monitoring/receivers.ts";
+import type { AlertReceivers } from "../../../core/tiers/monitoring/schema.ts";
 
 export interface MockMessage {
   receiver: string;

@@ -14,6 +14,8 @@ test("omitted optional keys get their defaults", () => {
     customer: "dev",
     clusterName: "dev",
     machines: { source: "openstack" },
+    acceptSharedZone: false,
+    image: "debian-12",
     datacenters: ["dc1", "dc2", "dc3"].map((name) => ({ name, availabilityZone: name, slot: Number(name.at(-1)) })),
     external: {
       network: "external",
@@ -52,6 +54,7 @@ test("omitted optional keys get their defaults", () => {
         runtime: "python",
         capacity: { processes: 2, threads: 12, isAutoSized: true },
         port: 8080,
+        readsPasswordFile: false,
         count: { dc1: 1, dc2: 1, dc3: 1 },
         slots: [1],
         flavor: small,
