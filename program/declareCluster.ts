@@ -33,22 +33,11 @@ import { failOnProblems } from "./report.ts";
 import { compactRolloutRecord, type RolloutRecord } from "../core/state/rolloutRecord.ts";
 
 /** The stack outputs. */
-export interface ClusterOutputs {
-  /** VIPs by name and address family. */
-  vips: ClusterSummary["vips"];
-  /** The URLs of every service. */
-  urls: ClusterSummary["urls"];
-  /** Every server with its addresses. */
-  servers: ClusterSummary["servers"];
-  /** The addresses that HAProxy listens on, on every load balancer, whether or not it holds the VIP. */
-  listeners: ClusterSummary["listeners"];
-  /** How to log in to each server with `sshPrivateKey`. */
-  ssh: ClusterSummary["ssh"];
+export interface ClusterOutputs extends ClusterSummary {
+  /** The private key that logs in to every server. It is a secret. */
   sshPrivateKey: pulumi.Output<string>;
   /** The servers' host keys, as lines for known_hosts(5). */
   sshKnownHosts: pulumi.Output<string[]>;
-  /** Present if the stack file accepts that losing one datacenter can cost the quorum. */
-  quorumRisk?: ClusterSummary["quorumRisk"];
 }
 
 export interface DeclaredCluster {

@@ -2,6 +2,6 @@ import type { StackFile } from "../core/config/schema/stackFile.ts";
 
 /**
  * The keys of a stack file, each of which may be an Input. The package build replaces this type with the full
- * declarations from core/config/renderArgsDeclaration.ts, because types inferred from the schema have no documentation.
+ * declarations from dev/package/renderDeclarations.ts, because types inferred from the schema have no documentation.
  */
 export type HaClusterArgs = Partial<Record<keyof StackFile, unknown>>;

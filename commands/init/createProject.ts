@@ -166,7 +166,10 @@ function templatePath(name: string): string {
 /** Renders the new project's Pulumi.yaml, with the same runtime settings as ha-cluster's own Pulumi.yaml. */
 function renderProjectFile(backendUrl: string | undefined): string {
   const project = parse(readFileSync(join(PACKAGE_ROOT, "Pulumi.yaml"), "utf8")) as object;
-  return stringify({ ...project, ...(backendUrl && { backend: { url: backendUrl } }) }, { lineWidth: 0 });
+  return stringify(
+    { ...project, main: "main.js", ...(backendUrl && { backend: { url: backendUrl } }) },
+    { lineWidth: 0 },
+  );
 }
 
 /** Renders the example stack file, without the values that would override the project's defaults. */

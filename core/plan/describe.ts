@@ -9,8 +9,11 @@ import { omitUndefined } from "../base/collections.ts";
 
 /** The summary of a cluster for operators: its addresses, its servers, and how to log in to them. */
 export interface ClusterSummary {
+  /** The VIPs by name and address family. These are the addresses to put in DNS. */
   vips: Record<string, { ipv4?: string; ipv6?: string }>;
+  /** The URLs of every service. */
   urls: string[];
+  /** Every server with its addresses, by host name. */
   servers: Record<string, ServerDescription>;
   /** For each load balancer, every `address:port` that haproxy binds. */
   listeners: Record<string, string[]>;

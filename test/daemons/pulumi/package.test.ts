@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -54,18 +54,19 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
   test("contains compiled code with declarations, and no sources or tests", () => {
     const files = readdirSync(installed, { recursive: true, encoding: "utf8" });
-    for (const file of ["dist/api.js", "dist/api.d.ts", "docs/configuration.md"]) assert.ok(files.includes(file), file);
+    for (const file of ["dist/api.js", "dist/types/api.d.ts", "docs/configuration.md"])
+      assert.ok(files.includes(file), file);
     assert.deepEqual(
-      files.filter((file) => /(?<!\.d)\.ts$|(^|\/)(test|bench)\/|[._]test\.|^Pulumi\./.test(file)),
+      files.filter((file) => /(?<!\.d)\.ts$|(^|\/)(test|dev|lab)\/|[._]test\.|^Pulumi\./.test(file)),
       [],
     );
     assert.ok(!existsSync(join(PACKAGE_ROOT, "dist")), "npm pack leaves no build output in the checkout");
   });
 
   test("every subcommand loads", async () => {
-    const names = readdirSync(join(installed, "dist", "cli", "commands")).filter((file) => file.endsWith(".js"));
+    const names = globSync("dist/commands/*/command.js", { cwd: installed });
     assert.ok(names.length > 10);
-    const script = names.map((name) => `require("./dist/cli/commands/${name}");`).join("");
+    const script = names.map((name) => `require("./${name}");`).join("");
     await execOrThrow(process.execPath, ["-e", script], { cwd: installed });
     assert.match(await succeed("--version"), /^\d+\.\d+\.\d+\n$/);
   });
@@ -192,8 +193,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
   test("the package has every server script and sample of the checkout", async () => {
     const tracked = (await execOrThrow("git", ["ls-files"], { cwd: PACKAGE_ROOT })).split("\n");
-    const scripts = tracked.filter((path) => /\/(keepalived|push|sample|on-demand|probes)\//.test(path));
-    const shipped = scripts.filter((path) => !/^(test|bench)\//.test(path));
+    const shipped = tracked.filter((path) => /^(c\w+|program)\//.test(path) && !/\.ts$|\/\.|\/bin\.js$/.test(path));
     assert.ok(shipped.length > 30);
     assert.deepEqual(
       shipped.filter((path) => !existsSync(join(installed, "dist", path))),
@@ -210,8 +210,8 @@ describe("the package, installed from the `npm pack` tarball", () => {
   });
 
   test("HaCluster's arguments are documented, and the SDK is the project's own", () => {
-    const declaration = readFileSync(join(installed, "dist", "program", "haClusterArgs.d.ts"), "utf8");
-    assert.match(declaration, /\/\*\* The internal subnet, .* \*\/\n\s+"cidr": Input<string>;/);
+    const declaration = readFileSync(join(installed, "dist/types/api.d.ts"), "utf8");
+    assert.match(declaration, /\/\*\* The internal subnet, .* \*\/\n\s+"cidr": pulumi\.Input<string>;/);
     const manifest = requireFromProject("ha-cluster/package.json") as Record<string, object>;
     assert.ok("@pulumi/pulumi" in manifest["peerDependencies"]! && !("@pulumi/pulumi" in manifest["dependencies"]!));
   });
@@ -225,23 +225,21 @@ describe("the package, installed from the `npm pack` tarball", () => {
       .map((raw) => JSON.stringify(raw, (_, value: unknown) => (value instanceof EncryptedSecret ? "" : value)));
     writeFileSync(
       join(project, "program.ts"),
-      `import { createCluster, HaCluster, type HaClusterArgs } from "ha-cluster";
+      `import { type ClusterConfig, createCluster, HaCluster, type HaClusterArgs } from "ha-cluster";
 export const urls: Promise<string[]> = createCluster().then((cluster) => cluster.urls);
 export const typo = createCluster().then((cluster) => cluster.ursl);
 new HaCluster("shop", { rootSecret: "", vips: { www: { ipv5: "" } } });
-export const examples: HaClusterArgs[] = [${examples.join()}];
+export const configs: ClusterConfig[] = [${examples.join()}];
+export const examples: HaClusterArgs[] = configs;
 `,
     );
-    const options = ["--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "--target", "es2022"];
-    const { stdout } = await exec(
-      join(PACKAGE_ROOT, "node_modules", ".bin", "tsc"),
-      [...options, "program.ts", "readme.ts"],
-      {
-        cwd: project,
-      },
-    );
-    const errors = stdout.split("\n").filter((line) => /^\S/.test(line));
-    assert.equal(errors.length, 2, stdout);
-    assert.match(stdout, /^program\.ts\(3,.*'ursl' does not exist.*\nprogram\.ts\(4,[^]*'ipv5' does not exist/);
+    for (const module of ["commonjs", "node16", "preserve"]) {
+      const options = ["--noEmit", "--strict", "--module", module, "--target", "es2022", "--types", "node"];
+      const tsc = join(PACKAGE_ROOT, "node_modules/.bin/tsc");
+      const { stdout } = await exec(tsc, [...options, "program.ts", "readme.ts"], { cwd: project });
+      const errors = stdout.split("\n").filter((line) => /^\S/.test(line));
+      assert.equal(errors.length, 2, stdout);
+      assert.match(stdout, /^program\.ts\(3,.*'ursl' does not exist.*\nprogram\.ts\(4,[^]*'ipv5' does not exist/);
+    }
   });
 });
