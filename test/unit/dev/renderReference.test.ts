@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { SUBCOMMANDS } from "../../../commands/program.ts";
 import { renderReference } from "../../../dev/renderReference.ts";
@@ -15,16 +15,16 @@ test("docs/cli.md matches the command definitions", () => {
   assert.equal(readFileSync(path, "utf8"), renderReference());
 });
 
-test("every file in commands is a subcommand", () => {
-  const files = readdirSync(join(PACKAGE_ROOT, "commands")).map((file) => basename(file, ".ts"));
+test("every folder with a command.ts is a subcommand", () => {
+  const files = globSync("*/command.ts", { cwd: join(PACKAGE_ROOT, "commands") }).map(dirname);
   assert.deepEqual(files.sort(), NAMES.toSorted());
 });
 
 test("the top-level help loads no subcommand", async () => {
   const script = `process.argv = ["node", "ha-cluster", "--help"];
-process.on("exit", () => console.log(Object.keys(require.cache).join("\\n")));
-require("./commands/bin.js");`;
+require("node:module").registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
+import("./commands/bin.js");`;
   const output = await execOrThrow(process.execPath, ["-e", script], { cwd: PACKAGE_ROOT });
-  assert.match(output, /Usage: ha-cluster[^]*cli\/program\.ts/);
-  assert.doesNotMatch(output, /cli\/commands\/|@pulumi|node_modules\/zod/);
+  assert.match(output, /commands\/program\.ts[^]*Usage: ha-cluster/);
+  assert.doesNotMatch(output, /\/command\.ts|@pulumi|node_modules\/zod/);
 });

@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { before, test } from "node:test";
+import { runtime } from "@pulumi/pulumi";
 import { RUN_ENV_VARIABLES } from "../../../core/base/switches.ts";
 import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { readRunOptions } from "../../../program/options.ts";
+
+// Another file in this process may have left Pulumi in a preview.
+before(() => runtime.setMocks({ newResource: () => ({ id: "", state: {} }), call: () => ({}) }, "p", "s", false));
 
 test("a boolean switch is off when it is unset, empty, 0 or false", () => {
   const read = (value: string | undefined): boolean[] => {

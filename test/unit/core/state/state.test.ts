@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 const ROOT = join(import.meta.dirname, "../../../..");
-const CALLERS = ["cli", "operations", "program", "components", "clients", "core/diff"];
+const CALLERS = ["commands", "program", "components", "clients", "core/diff"];
 
 /** What only core/state/ may do, each with a line that does it. */
 const RULES: [what: string, pattern: RegExp, example: string][] = [

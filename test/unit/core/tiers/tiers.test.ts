@@ -9,8 +9,8 @@ import { STORES } from "../../../../core/tiers/store/stores.ts";
 const EXEMPT_PATHS = [
   "test",
   "docs",
-  "bench",
-  "lab",
+  "dev/bench",
+  "dev/lab",
   "toolchain",
   "*.md",
   "Pulumi.*",
