@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import { releaseChainOf } from "../core/diff/releases.ts";
+import { releaseChainOf } from "../core/tiers/app/diff/releases.ts";
 import type { PlannedAppServer } from "../core/plan/plan.ts";
 import { canRegisterHooks, type PrerequisiteResources } from "./context.ts";
 

@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../core/diff/change.ts";
 import { isBackendTransitionDue } from "../core/tiers/balancer/diff/backendTransition.ts";
-import { sortAppServersForRollout } from "../core/diff/releases.ts";
+import { sortAppServersForRollout } from "../core/tiers/app/diff/releases.ts";
 import {
   mustUpdateRolesSerially,
   shouldUpdateWitnessFirst,

@@ -17,7 +17,7 @@ import { warnRetiredFlavors } from "./checks/flavors.ts";
 import { queryBootVolumeSizes } from "./cloud/growBootVolumes.ts";
 import { queryRetiredFlavors } from "./cloud/retiredFlavors.ts";
 import { withNovaFaults } from "./cloud/serverFailures.ts";
-import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts.ts";
+import { inspectExistingHosts, checkExistingHosts } from "./hosts/checkExistingHosts.ts";
 import { warnIrreversibleUpgrade } from "./checks/images.ts";
 import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers.ts";
 import { checkServerData, listDataOverSsh } from "./checks/serverData.ts";

@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
 import { assignConfigAuthors } from "../core/diff/author.ts";
 import type { Change } from "../core/diff/change.ts";
-import { describeTlsChange } from "../core/diff/checks/tls.ts";
-import { describeDatabaseSwitches } from "../core/diff/groupDatabases.ts";
-import { describeUserChanges } from "../core/diff/databaseUsers.ts";
+import { describeTlsChange } from "../core/tiers/database/diff/tls.ts";
+import { describeDatabaseSwitches } from "../core/tiers/database/diff/groupDatabases.ts";
+import { describeUserChanges } from "../core/tiers/database/diff/describeUserChanges.ts";
 import { renderConfigTextByServer } from "../core/diff/files.ts";
 import {
   describeCertificateChanges,

@@ -4,7 +4,7 @@ import { RESTORE_PEERS_HINT, RotationReader, SHOW_ROTATION_COMMAND } from "../cl
 import { SshPool } from "../clients/ssh/sshPool.ts";
 import type { RestartGuard } from "../components/appServer.ts";
 import { RUN_ENV_VARIABLES } from "../core/base/switches.ts";
-import { assignDbMigrationServers } from "../core/diff/releases.ts";
+import { assignDbMigrationServers } from "../core/tiers/app/diff/releases.ts";
 import type { Plan } from "../core/plan/plan.ts";
 import type { LoadedStack } from "./loadStack.ts";
 import { listLockServers } from "./lockCluster.ts";

@@ -6,15 +6,15 @@ import { isNewCluster, checkSshExposure } from "../../core/diff/checks/access.ts
 import { type Deployed } from "../../core/state/deployed.ts";
 import { deployedLayout } from "../../core/diff/deployedLayout.ts";
 import { renderConfigTextByServer } from "../../core/diff/files.ts";
-import { checkNewGroupDatabases } from "../../core/diff/groupDatabases.ts";
+import { checkNewGroupDatabases } from "../../core/tiers/database/diff/groupDatabases.ts";
 import { checkApplicationDataProtection } from "../../core/config/dataProtection.ts";
 import { addressesInUse } from "../../core/diff/addressesInUse.ts";
 import { pinSlots } from "../../core/diff/pinSlots.ts";
 import { checkDiff } from "../../core/diff/checkDiff.ts";
 import { checkFirstIpv6Ports } from "../../core/hosts/diff/checkHosts.ts";
-import { describeTlsChange } from "../../core/diff/checks/tls.ts";
+import { describeTlsChange } from "../../core/tiers/database/diff/tls.ts";
 import { describeCertificateChanges } from "../../core/diff/secretChanges.ts";
-import { assignDbMigrationServers } from "../../core/diff/releases.ts";
+import { assignDbMigrationServers } from "../../core/tiers/app/diff/releases.ts";
 import { describeScriptUpgrade } from "../../core/diff/scriptVersions.ts";
 import { summarizeDiff } from "../../core/diff/summarizeDiff.ts";
 import { readProjectFile, readStackFile } from "../../core/config/readStackFile.ts";

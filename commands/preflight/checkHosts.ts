@@ -1,5 +1,5 @@
 import { formatEndpoint } from "../../core/config/ip.ts";
-import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/osReleases.ts";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/tiers/balancer/plan/osReleases.ts";
 import { type AppHostInspection, checkAppHost } from "./applications.ts";
 import type { HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected.ts";
 import type { HostFacts } from "../../program/hosts/facts.ts";

@@ -6,7 +6,7 @@ import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
 import type { ConfigFile } from "../../core/base/file.ts";
 import { renderServerFiles, renderRoleSecretFiles } from "../../core/push/render/serverFiles.ts";
 import type { SampleAppFiles } from "../../core/tiers/app/samples.ts";
-import { listSecretPlaceholders } from "../../core/base/ownConfig.ts";
+import { listSecretPlaceholders } from "../../core/hosts/ownConfigFiles.ts";
 
 /** The shell script that diffs a host's files, here and in deployments. It redacts passwords on the host itself. */
 const DIFF_SCRIPT_PATH = join(import.meta.dirname, "../../core/hosts/server/differences.sh");

@@ -2,7 +2,7 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import { networkContainsIp, parseIp } from "../../core/config/ip.ts";
 import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses.ts";
-import { listReservedVips } from "../../core/plan/addressPairs.ts";
+import { listReservedVips } from "../../core/tiers/balancer/plan/addressPairs.ts";
 import type { CloudPlan } from "../../core/plan/plan.ts";
 import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata.ts";
 import { declareNetwork } from "./declareNetwork.ts";

@@ -1,6 +1,6 @@
 import { buildSecrets, buildSpec } from "./build.ts";
-import { checkCertificateSources } from "../tiers/balancer/checks/certificateSources.ts";
-import { checkBackup } from "./checks/backup.ts";
+import { checkCertificateSources } from "../tiers/balancer/checks/certificates.ts";
+import { checkBackup } from "../tiers/backup/checks/checkBackup.ts";
 import { checkExistingHosts } from "../hosts/checks/existing.ts";
 import { checkExternalNetwork, checkLoadBalancerAddressCount } from "./checks/external.ts";
 import { checkDestructiveChangeConfirmations } from "./checks/confirmations.ts";
@@ -13,7 +13,7 @@ import { checkDatacenters, servingDatacenterNames } from "./checks/quorum.ts";
 import { checkSecrets } from "./checks/secrets.ts";
 import { checkUnlimitedClientNetworks, checkPorts, checkServices } from "../tiers/balancer/checks/services.ts";
 import { checkMachineSource, hasKeyAtPath } from "./checks/machineSource.ts";
-import { checkStores } from "./checks/stores.ts";
+import { checkStores } from "../tiers/store/checks/checkStores.ts";
 import { checkVips } from "../tiers/balancer/checks/vips.ts";
 import { checkVrrp } from "../tiers/balancer/checks/vrrp.ts";
 import { omitDeclinedKeys } from "./dataProtection.ts";
@@ -23,10 +23,10 @@ import { NOTHING_DEPLOYED, assignAddressSlots, type DeployedLayout } from "./slo
 import type { Problem } from "./problems.ts";
 import { validateSchema, type PartialStackFile } from "./schema/draft.ts";
 import type { Secrets, Spec } from "./spec.ts";
-import { checkStorage } from "./checks/storage.ts";
+import { checkStorage } from "../tiers/storage/checks/checkStorage.ts";
 import { checkHaproxyOptions } from "../tiers/balancer/checks/haproxy.ts";
 import { validateOwnConfigStack } from "../hosts/validateOwnConfigStack.ts";
-import { checkMonitoring } from "./checks/monitoring.ts";
+import { checkMonitoring } from "../tiers/monitoring/checks/checkMonitoring.ts";
 
 export type ValidationResult =
   { spec: Spec; secrets: Secrets; problems: [] } | { spec?: undefined; secrets?: undefined; problems: Problem[] };

@@ -11,9 +11,9 @@ import { describeLostAccess } from "../tiers/balancer/diff/describeLostAccess.ts
 import { type BackendTransition, planBackendTransition } from "../tiers/balancer/diff/backendTransition.ts";
 import { type SshAccessChanges, planSshAccess } from "./logins.ts";
 import { type TemporaryServerConfig, planTemporaryConfigs, planConnectionDrainPause } from "./transitions.ts";
-import { findServersWithRelease, hasIndependentReleases } from "./releases.ts";
+import { findServersWithRelease, hasIndependentReleases } from "../tiers/app/diff/releases.ts";
 import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves.ts";
-import { planAccountLock } from "./groupDatabases.ts";
+import { planAccountLock } from "../tiers/database/diff/groupDatabases.ts";
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions.ts";
 import { mayBeBlockedByPeerFirewall } from "./departures.ts";
 import { findOutdatedPrefixLengths } from "./sshRoutes.ts";

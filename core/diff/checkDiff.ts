@@ -2,7 +2,7 @@ import { firstProblemPerPath, type Problem } from "../config/problems.ts";
 import type { Secrets } from "../config/spec.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type Change, type CloudFacts, type OperatorOverrides, NO_CLOUD_FACTS } from "./change.ts";
-import { checkAddressConflicts } from "./checks/addresses.ts";
+import { checkAddressConflicts } from "../tiers/balancer/diff/checkAddressConflicts.ts";
 import { checkDatacenterRemoval } from "./checks/departures.ts";
 import { checkServiceContinuity } from "../tiers/balancer/diff/checkServiceContinuity.ts";
 import { checkFirstIpv6Ports, checkHostChanges, checkOwnConfigUnchanged } from "../hosts/diff/checkHosts.ts";
@@ -30,8 +30,8 @@ import {
   checkStoreDowngrades,
   checkStoreRecreation,
   checkStoreRestarts,
-} from "./checks/stores.ts";
-import { checkTlsChange } from "./checks/tls.ts";
+} from "../tiers/store/diff/storeChanges.ts";
+import { checkTlsChange } from "../tiers/database/diff/tls.ts";
 import {
   checkReadPortReuse,
   checkTwoStepRolloutPrerequisites,
@@ -40,9 +40,9 @@ import {
 } from "./checks/transitions.ts";
 import { checkZoneCapacity, checkZoneChanges } from "./checks/zones.ts";
 import type { Deployed } from "../state/deployed.ts";
-import { checkDatabaseSwitches } from "./groupDatabases.ts";
+import { checkDatabaseSwitches } from "../tiers/database/diff/groupDatabases.ts";
 import { checkRootSecret } from "./rootSecret.ts";
-import { checkStorageChange } from "./checks/storage.ts";
+import { checkStorageChange } from "../tiers/storage/diff/checkStorageChange.ts";
 
 /**
  * Returns the reasons to refuse a change, each with a hint on how to make it safely. Examples are replacing, moving or

@@ -8,7 +8,7 @@ import type { Change } from "./change.ts";
 import type { Deployed } from "../state/deployed.ts";
 import { renderConfigTextByServer } from "./files.ts";
 import { listPermissionsUsedUp } from "./permissions.ts";
-import { releaseChainOf, sortAppServersForRollout } from "./releases.ts";
+import { releaseChainOf, sortAppServersForRollout } from "../tiers/app/diff/releases.ts";
 import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves.ts";
 import { getStoreNameOfServer } from "../tiers/store/stores.ts";
 import { renderTemporaryBundle } from "./transitions.ts";

@@ -2,7 +2,7 @@ import type { InterfaceAddress, Plan, PlannedLoadBalancer, PlannedServer } from 
 import { applyRolloutOverrides, type RolloutOverrides } from "../tiers/balancer/plan/transition.ts";
 import type { Bind } from "../tiers/balancer/plan/haproxy.ts";
 import { type BackendTransition, withTransitionalBackends } from "../tiers/balancer/diff/backendTransition.ts";
-import { renderTemporaryAppBundle } from "../state/temporaryAppBundle.ts";
+import { renderTemporaryAppBundle } from "../tiers/app/state/temporaryAppBundle.ts";
 import { requireDatabaseCluster } from "../tiers/database/cluster.ts";
 import {
   pickOverridableVrrpSettings,
@@ -11,7 +11,7 @@ import {
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
 } from "../tiers/balancer/diff/adverts.ts";
-import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "./database.ts";
+import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "../tiers/database/diff/endpoints.ts";
 import type { Deployed } from "../state/deployed.ts";
 import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs.ts";
 import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched.ts";

@@ -6,7 +6,7 @@ import { getDatabaseEngine, databasePortsOf } from "../tiers/database/engines.ts
 import { canWriteOnBothSides } from "../tiers/database/witness.ts";
 import { METRICS_PORT, HAPROXY_PEERS_PORT } from "../tiers/balancer/plan/haproxy.ts";
 import { RELAY_VXLAN_PORT } from "../tiers/balancer/plan/relay.ts";
-import { planVipAddressPairs } from "./addressPairs.ts";
+import { planVipAddressPairs } from "../tiers/balancer/plan/addressPairs.ts";
 import { listServedIpv4Vips } from "../tiers/balancer/plan/servedVips.ts";
 import type {
   AppServer,

@@ -20,8 +20,8 @@ import { planFirewall, type Firewall } from "./firewall.ts";
 import type { HaproxyPlan } from "../tiers/balancer/plan/haproxy.ts";
 import { planDatabaseShare } from "../tiers/database/plan/planDatabaseShare.ts";
 import { planHaproxy } from "../tiers/balancer/plan/planHaproxy.ts";
-import { type MonitoredNetwork, planMonitoredNetworks } from "./networks.ts";
-import { planVipAddressPairs } from "./addressPairs.ts";
+import { type MonitoredNetwork, planMonitoredNetworks } from "../tiers/balancer/plan/monitoredNetworks.ts";
+import { planVipAddressPairs } from "../tiers/balancer/plan/addressPairs.ts";
 import { planConnectionRelay, type ConnectionRelay } from "../tiers/balancer/plan/relay.ts";
 import type {
   AppServer,

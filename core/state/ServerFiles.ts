@@ -8,7 +8,7 @@ import { NFS_EXPORT_FILE, SHARED_MOUNT_UNIT_FILE } from "../tiers/app/render/sha
 import type { InterfaceStanza } from "../push/render/network.ts";
 import type { DeployedMachine } from "./inventory.ts";
 import { parseBundle } from "../push/render/bundle.ts";
-import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH, OWN_CONFIG_MARKER_PATH } from "../base/ownConfig.ts";
+import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH, OWN_CONFIG_MARKER_PATH } from "../hosts/ownConfigFiles.ts";
 import { PINNED_PACKAGES_PATH, SYSCTL_FILE } from "../base/file.ts";
 
 export const APP_ENV_FILE = "/etc/ha-cluster/app.env";

@@ -1,6 +1,6 @@
 import { SERVER_SCRIPTS_DIR } from "../base/file.ts";
 import { expandBundle, parseBundle } from "../push/render/bundle.ts";
-import { insertSecrets, OWN_SECRETS_FOLDER } from "../base/ownConfig.ts";
+import { insertSecrets, OWN_SECRETS_FOLDER } from "../hosts/ownConfigFiles.ts";
 
 /** One of the three steps in which files are deployed to a server. */
 export type DeploymentPart = "scripts" | "secrets" | "config";

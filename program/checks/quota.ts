@@ -5,7 +5,7 @@ import { configKeyForFlavor, configKeyForServer } from "../../core/diff/checks/m
 import type { Deployed } from "../../core/state/deployed.ts";
 import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
 import { internalSubnets } from "../../core/plan/addresses.ts";
-import { listReservedVips } from "../../core/plan/addressPairs.ts";
+import { listReservedVips } from "../../core/tiers/balancer/plan/addressPairs.ts";
 import { listRuleSources, firewallZoneOf } from "../../core/plan/firewall.ts";
 import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
 import { planServerGroups } from "../../core/plan/serverGroups.ts";

@@ -1,11 +1,11 @@
 import * as openstack from "@pulumi/openstack";
 import type { Change } from "../../core/diff/change.ts";
-import { configKeyForAddressChange } from "../../core/diff/checks/addresses.ts";
+import { configKeyForAddressChange } from "../../core/tiers/balancer/diff/checkAddressConflicts.ts";
 import { changesLoadBalancerAddresses } from "../../core/diff/transitions.ts";
 import { networkContainsIp, parseIp } from "../../core/config/ip.ts";
 import type { Problem } from "../../core/config/problems.ts";
 import { parseNetworkOrThrow } from "../../core/plan/addresses.ts";
-import { ipRangeContains } from "../../core/plan/addressPairs.ts";
+import { ipRangeContains } from "../../core/tiers/balancer/plan/addressPairs.ts";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan.ts";
 import type { CloudSession } from "../../clients/openstack/session.ts";
 import { Neutron, type Subnet } from "../../clients/openstack/neutron.ts";

@@ -4,7 +4,7 @@ import {
   type HaproxyFeatures,
   type KeepalivedFeatures,
   DAEMON_FEATURES_BY_OS_RELEASE,
-} from "../../core/plan/osReleases.ts";
+} from "../../core/tiers/balancer/plan/osReleases.ts";
 import { type ChrootResult, OverlayRoot } from "./harness/overlayRoot.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createPlan } from "../../core/plan/plan.ts";
-import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/osReleases.ts";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/tiers/balancer/plan/osReleases.ts";
 import { dualStack, specOf } from "../support/specs.ts";
 import { HaproxySandbox, VIP } from "./harness/haproxySandbox.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/process/poll.ts";
-import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/plan/osReleases.ts";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../core/tiers/balancer/plan/osReleases.ts";
 import type { Daemon } from "./harness/daemon.ts";
 import { type TestableRelease, TESTABLE_RELEASES, prepareReleaseRoots } from "./harness/roots.ts";
 import { OverlayRoot } from "./harness/overlayRoot.ts";

@@ -5,7 +5,7 @@ import {
   HAPROXY_CONFIG_PATH,
   KEEPALIVED_CONFIG_PATH,
   OWN_FILE_PATH_PATTERN,
-} from "../../../core/base/ownConfig.ts";
+} from "../../../core/hosts/ownConfigFiles.ts";
 import { parseHaproxy } from "../../../core/tiers/balancer/parseHaproxy.ts";
 import type { OwnFile } from "../../../core/hosts/plan/ownConfig/ownFile.ts";
 import { UNTRANSFERABLE_TEXT_PATTERN } from "../../../core/hosts/plan/ownConfig/planOwnConfig.ts";

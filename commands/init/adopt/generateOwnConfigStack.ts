@@ -2,7 +2,7 @@ import { Document, type YAMLMap } from "yaml";
 import { splitConfigLines } from "../../../core/base/configLine.ts";
 import { EncryptedSecret } from "../../../core/base/encrypted.ts";
 import { expandKeepalived } from "../../../core/tiers/balancer/expandKeepalived.ts";
-import { HAPROXY_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
+import { HAPROXY_CONFIG_PATH } from "../../../core/hosts/ownConfigFiles.ts";
 import { parseHaproxy } from "../../../core/tiers/balancer/parseHaproxy.ts";
 import { parseKeepalived } from "../../../core/tiers/balancer/parseKeepalived.ts";
 import { PULUMI_CONFIG_PREFIX } from "../../../core/config/engineValues.ts";

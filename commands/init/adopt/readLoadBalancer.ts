@@ -5,7 +5,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { exec, execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine.ts";
-import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
+import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH } from "../../../core/hosts/ownConfigFiles.ts";
 import { readScript } from "../../../core/push/readNodeFiles.ts";
 import { type HostConfig, parseHostConfig } from "../../../program/hosts/takeover/hostConfig.ts";
 import { readSshTimeout } from "../../../clients/ssh/sshTimeout.ts";

@@ -4,7 +4,7 @@ import { type Finding, createRedeployFinding } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import type { FileFacts, MachineFacts } from "../gather/facts.ts";
 import type { PushedFile } from "../../../core/state/pushedFiles.ts";
-import { OWN_FILE_PATH_PATTERN } from "../../../core/base/ownConfig.ts";
+import { OWN_FILE_PATH_PATTERN } from "../../../core/hosts/ownConfigFiles.ts";
 import { filesOf } from "../../../core/state/ServerFiles.ts";
 
 /** Checks that every deployed file is unchanged, and that the scripts folder contains no other files. */

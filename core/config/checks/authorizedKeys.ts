@@ -1,7 +1,7 @@
 import type { Problem } from "../problems.ts";
 import { type PartialStackFile, sortedEntries } from "../schema/draft.ts";
 import { formatKeyPath, quote } from "../schema/messages.ts";
-import { isPublicKeyOfType } from "./login.ts";
+import { isPublicKeyOfType } from "../../hosts/checks/login.ts";
 
 /** Key types that sshd accepts on every supported OS release, including FIDO security keys. DSA is not accepted. */
 const AUTHORIZED_KEY_TYPES = [

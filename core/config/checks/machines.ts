@@ -1,4 +1,4 @@
-import { checkDatabase } from "./database.ts";
+import { checkDatabase } from "../../tiers/database/checks/checkDatabase.ts";
 import type { Problem } from "../problems.ts";
 import { RELEASE_TRANSFER_PORT } from "../spec.ts";
 import { countServersByDatacenter } from "../../tiers/app/countServersByDatacenter.ts";
@@ -10,7 +10,7 @@ import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSeg
 import { servingDatacenterNames } from "./quorum.ts";
 import { HAPROXY_AGENT_PORT } from "../../tiers/app/agent.ts";
 import { checkJobSchedules } from "./jobs.ts";
-import { checkAppOptions } from "./appOptions.ts";
+import { checkAppOptions } from "../../tiers/app/checks/options.ts";
 
 /** Ports that are already in use on every application server, each with its error message. */
 const RESERVED_APP_SERVER_PORTS = new Map([

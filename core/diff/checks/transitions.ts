@@ -13,11 +13,11 @@ import {
   findCompatibleVrrpSettings,
 } from "../../tiers/balancer/diff/adverts.ts";
 import type { Change } from "../change.ts";
-import { formatEndpoint, plannedReadEndpoint } from "../database.ts";
+import { formatEndpoint, plannedReadEndpoint } from "../../tiers/database/diff/endpoints.ts";
 import type { Deployed } from "../../state/deployed.ts";
 import { changesLoadBalancerAddresses } from "../transitions.ts";
 import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
-import { configKeyForAddressChange } from "./addresses.ts";
+import { configKeyForAddressChange } from "../../tiers/balancer/diff/checkAddressConflicts.ts";
 import { ServerConfig } from "../../state/ServerFiles.ts";
 
 /**

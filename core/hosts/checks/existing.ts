@@ -6,7 +6,7 @@ import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../../co
 import { checkApplicationHosts } from "./applicationHosts.ts";
 import type { ExternalNetworks } from "../../config/checks/external.ts";
 import { checkAddressUnique, checkHostname, checkHostSshAndOsRelease, type UsedHostIdentifiers } from "./host.ts";
-import { checkExistingHostsSshKey } from "../../config/checks/login.ts";
+import { checkExistingHostsSshKey } from "./login.ts";
 import { OS_RELEASES } from "../hosts.ts";
 
 type PartialLoadBalancerHost = NonNullable<

@@ -2,7 +2,7 @@ import { readHostAddress } from "../../config/addresses.ts";
 import { formatIp, type Ip } from "../../config/ip.ts";
 import type { Problem } from "../../config/problems.ts";
 import { formatNameList, findClosestMatch, quote } from "../../config/schema/messages.ts";
-import { checkSshLoginSettings } from "../../config/checks/login.ts";
+import { checkSshLoginSettings } from "./login.ts";
 
 /** The addresses and host names seen so far, each with the path of its first use. Used to detect duplicates. */
 export interface UsedHostIdentifiers {

@@ -3,7 +3,7 @@ import { listCertificateNames } from "../../tiers/balancer/plan/acme.ts";
 import { listAcmePaths, renderAcmeFiles } from "../../tiers/balancer/render/acme.ts";
 import { defaultTimeoutsInUse } from "../plan/existing.ts";
 import type { Plan, PlannedLoadBalancer } from "../../plan/plan.ts";
-import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../plan/osReleases.ts";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../tiers/balancer/plan/osReleases.ts";
 import { type ConfigFile, file } from "../../base/file.ts";
 import { listRequiredLuaFiles } from "../../tiers/balancer/render/requestQueue.ts";
 import { renderCheckerFiles } from "../../tiers/balancer/render/checker.ts";

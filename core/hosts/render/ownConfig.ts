@@ -4,7 +4,7 @@ import {
   listSecretPlaceholders,
   OWN_CONFIG_MARKER_PATH,
   OWN_SECRETS_FOLDER,
-} from "../../base/ownConfig.ts";
+} from "../ownConfigFiles.ts";
 import type { AddedLine, OwnFile } from "../plan/ownConfig/ownFile.ts";
 import type { OwnConfigPlan } from "../plan/ownConfig/planOwnConfig.ts";
 

@@ -1,5 +1,5 @@
 import { sortUnique } from "../../base/collections.ts";
-import { HAPROXY_CONFIG_PATH } from "../../base/ownConfig.ts";
+import { HAPROXY_CONFIG_PATH } from "../../hosts/ownConfigFiles.ts";
 import {
   describeOwnConfigSite,
   describeProtocol,

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine.ts";
-import { HAPROXY_CONFIG_PATH, insertSecrets, KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
+import { HAPROXY_CONFIG_PATH, insertSecrets, KEEPALIVED_CONFIG_PATH } from "../../../core/hosts/ownConfigFiles.ts";
 import type { OwnConfigPlan } from "../../../core/hosts/plan/ownConfig/planOwnConfig.ts";
 import { renderOwnConfigFiles } from "../../../core/hosts/render/ownConfig.ts";
 import type { Plan } from "../../../core/plan/plan.ts";

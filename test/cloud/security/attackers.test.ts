@@ -20,7 +20,7 @@ import { temporaryFolder } from "../../support/folder.ts";
 import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
 import { ensureDeployed } from "../harness/ensureDeployed.ts";
 import { ServerFiles } from "../../../core/state/ServerFiles.ts";
-import { KEEPALIVED_CONFIG_PATH } from "../../../core/base/ownConfig.ts";
+import { KEEPALIVED_CONFIG_PATH } from "../../../core/hosts/ownConfigFiles.ts";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
 /** Client addresses beyond the gateway, which the forged redirects name. */

@@ -4,7 +4,7 @@ import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
 import { until } from "../../../clients/process/poll.ts";
 import { groupFailures, summarizeAttempts } from "../../../dev/harness/summarizeAttempts.ts";
 import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
-import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle.ts";
+import { renderTemporaryAppBundle } from "../../../core/tiers/app/state/temporaryAppBundle.ts";
 import { ACCESS_LOG_FOLDER } from "../../../core/tiers/balancer/plan/accessLog.ts";
 import { createPlan, type Plan } from "../../../core/plan/plan.ts";
 import { compactBundle, bundleFiles } from "../../../core/push/render/bundle.ts";

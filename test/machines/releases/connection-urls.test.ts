@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
-import { renderTemporaryAppBundle } from "../../../core/state/temporaryAppBundle.ts";
+import { renderTemporaryAppBundle } from "../../../core/tiers/app/state/temporaryAppBundle.ts";
 import { renderRoleSecretFiles } from "../../../core/push/render/serverFiles.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { dualStack, specOf } from "../../support/specs.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Spec } from "../../../core/config/spec.ts";
-import { ipRangeContains } from "../../../core/plan/addressPairs.ts";
+import { ipRangeContains } from "../../../core/tiers/balancer/plan/addressPairs.ts";
 import { ALL_UNICAST_RANGES, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan.ts";
 import { listServedIpv4Vips } from "../../../core/tiers/balancer/plan/servedVips.ts";
 import type { VrrpInstance } from "../../../core/tiers/balancer/plan/vrrp.ts";

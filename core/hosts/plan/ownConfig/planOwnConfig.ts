@@ -7,7 +7,7 @@ import {
   KEEPALIVED_CONFIG_PATH,
   listSecretPlaceholders,
   OWN_FILE_PATH_PATTERN,
-} from "../../../base/ownConfig.ts";
+} from "../../ownConfigFiles.ts";
 import { parseHaproxy } from "../../../tiers/balancer/parseHaproxy.ts";
 import { parseKeepalived } from "../../../tiers/balancer/parseKeepalived.ts";
 import { sortUnique } from "../../../base/collections.ts";
@@ -16,7 +16,7 @@ import type { Problem } from "../../../config/problems.ts";
 import { setSecretHint } from "../../../config/schema/issues.ts";
 import type { Secrets, Spec } from "../../../config/spec.ts";
 import type { Bind } from "../../../tiers/balancer/plan/haproxy.ts";
-import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../../plan/osReleases.ts";
+import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../../tiers/balancer/plan/osReleases.ts";
 import type { LoadBalancer } from "../../../plan/servers.ts";
 import type { VirtualAddress } from "../../../tiers/balancer/plan/vrrp.ts";
 import { type AddedLine, type OwnFile, problemAtLine } from "./ownFile.ts";

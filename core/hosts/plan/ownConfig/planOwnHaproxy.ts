@@ -8,7 +8,7 @@ import { canonicalIp, parseIp } from "../../../config/ip.ts";
 import type { Problem } from "../../../config/problems.ts";
 import type { Vip } from "../../../config/spec.ts";
 import type { Bind } from "../../../tiers/balancer/plan/haproxy.ts";
-import type { HaproxyFeatures } from "../../../plan/osReleases.ts";
+import type { HaproxyFeatures } from "../../../tiers/balancer/plan/osReleases.ts";
 import { type AddedLine, problemAtLine } from "./ownFile.ts";
 
 const RUNTIME_SOCKET = "/run/haproxy/admin.sock";

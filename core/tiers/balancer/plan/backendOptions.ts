@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Service, Spec } from "../../../config/spec.ts";
 import type { Backend } from "./haproxy.ts";
-import type { HaproxyFeatures } from "../../../plan/osReleases.ts";
+import type { HaproxyFeatures } from "./osReleases.ts";
 import type { BackendServer } from "../../../plan/servers.ts";
 import { hasKnownKeepAlive } from "../../app/entryPoint.ts";
 

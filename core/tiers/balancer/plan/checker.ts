@@ -1,5 +1,5 @@
 import type { Backend } from "./haproxy.ts";
-import type { MonitoredNetwork } from "../../../plan/networks.ts";
+import type { MonitoredNetwork } from "./monitoredNetworks.ts";
 import type { Plan, PlannedLoadBalancer } from "../../../plan/plan.ts";
 import { ownsServers } from "../../../base/machineSources.ts";
 

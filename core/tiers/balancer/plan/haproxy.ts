@@ -5,7 +5,7 @@ import type { AccessGuard } from "./accessGuards.ts";
 import type { ClientHeaders } from "./headers.ts";
 import type { HttpCheck } from "./health.ts";
 import type { DefaultHttpsRedirect } from "./httpsRedirect.ts";
-import type { HaproxyFeatures } from "../../../plan/osReleases.ts";
+import type { HaproxyFeatures } from "./osReleases.ts";
 import { matchesRequest, type RequestMatch } from "./routing.ts";
 import type { HaproxyTimers, TcpKeepalive } from "./timers.ts";
 import type { TcpCheckStep } from "../../store/store.ts";

@@ -1,5 +1,5 @@
 import type { HttpService } from "../../../config/spec.ts";
-import type { HaproxyFeatures } from "../../../plan/osReleases.ts";
+import type { HaproxyFeatures } from "./osReleases.ts";
 
 /** How haproxy treats the request headers that identify the client. */
 export interface ClientHeaders {

@@ -19,7 +19,7 @@ import {
 import { planClientHeaders } from "./headers.ts";
 import { planHttpCheck } from "./health.ts";
 import { planDefaultHttpsRedirect } from "./httpsRedirect.ts";
-import { type HaproxyFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "../../../plan/osReleases.ts";
+import { type HaproxyFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./osReleases.ts";
 import { compareBySpecificity, listRequestMatches } from "./routing.ts";
 import type { BackendServer, LoadBalancer, ServersByRole } from "../../../plan/servers.ts";
 import { HAPROXY_TIMERS, HTTP_CHECK_DEFAULTS, STORE_HAPROXY_TIMERS } from "./timers.ts";

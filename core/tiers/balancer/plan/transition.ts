@@ -1,6 +1,6 @@
 import { databaseFrontendRule } from "../../../plan/firewall.ts";
 import { type Bind, type Frontend, isDatabaseFrontend } from "./haproxy.ts";
-import type { MonitoredNetwork } from "../../../plan/networks.ts";
+import type { MonitoredNetwork } from "./monitoredNetworks.ts";
 import type { InterfaceAddress, Plan, PlannedLoadBalancer } from "../../../plan/plan.ts";
 import { planConnectionRelay } from "./relay.ts";
 import type { VrrpInstance } from "./vrrp.ts";

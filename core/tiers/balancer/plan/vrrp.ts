@@ -1,6 +1,6 @@
 import { SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
 import type { Spec } from "../../../config/spec.ts";
-import { type KeepalivedFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "../../../plan/osReleases.ts";
+import { type KeepalivedFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./osReleases.ts";
 import type { LoadBalancer } from "../../../plan/servers.ts";
 import { TRACK_SCRIPT_TIMERS } from "./timers.ts";
 import { ownsServers } from "../../../base/machineSources.ts";

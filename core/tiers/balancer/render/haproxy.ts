@@ -13,7 +13,7 @@ import type {
 } from "../plan/haproxy.ts";
 import type { ClientHeaders } from "../plan/headers.ts";
 import { type HttpCheck, healthyStatusPattern } from "../plan/health.ts";
-import type { HaproxyFeatures } from "../../../plan/osReleases.ts";
+import type { HaproxyFeatures } from "../plan/osReleases.ts";
 import { HaproxyAclBuilder } from "./acls.ts";
 import { renderLocalPeerLine, renderPeersSection, renderStickyWriterRules } from "./stickyWriter.ts";
 import { renderLoginFilter } from "./loginFilter.ts";

@@ -40,7 +40,7 @@ tls_is_up_to_date() {
 tls_rollout_step_number() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
 
 # tls_refuse_skipped_rollout_step ENGINE IS_SERVING: refuses to skip a step of the TLS rollout (none, offered, used,
-# required) while the command IS_SERVING succeeds. Repeats the check in core/diff/checks/tls.ts, because the Pulumi state
+# required) while the command IS_SERVING succeeds. Repeats the check in core/tiers/database/diff/tls.ts, because the Pulumi state
 # may be older than this server's files.
 tls_refuse_skipped_rollout_step() {
     local settings="/etc/ha-cluster/$1" current_step

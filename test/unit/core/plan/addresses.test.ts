@@ -7,7 +7,7 @@ import { fc } from "../../../support/randomCases.ts";
 import { dualStack, specOf } from "../../../support/specs.ts";
 import { deployedLayout } from "../../../../core/diff/deployedLayout.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
-import { listReservedVips } from "../../../../core/plan/addressPairs.ts";
+import { listReservedVips } from "../../../../core/tiers/balancer/plan/addressPairs.ts";
 import { validateAndPlan } from "../../../../core/plan/load.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";
 

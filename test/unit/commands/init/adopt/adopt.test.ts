@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, test } from "node:test";
 import { EncryptedSecret } from "../../../../../core/base/encrypted.ts";
-import { insertSecrets } from "../../../../../core/base/ownConfig.ts";
+import { insertSecrets } from "../../../../../core/hosts/ownConfigFiles.ts";
 import { parseStackFile } from "../../../../../core/config/readStackFile.ts";
 import { validateAndPlan } from "../../../../../core/plan/load.ts";
 import { renderLoadBalancerFiles } from "../../../../../core/push/render/serverFiles.ts";

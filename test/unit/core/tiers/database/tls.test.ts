@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { computeClusterChange } from "../../../../../core/diff/change.ts";
-import { describeTlsChange, checkTlsChange } from "../../../../../core/diff/checks/tls.ts";
+import { describeTlsChange, checkTlsChange } from "../../../../../core/tiers/database/diff/tls.ts";
 import { renderConfigTextByServer } from "../../../../../core/diff/files.ts";
 import { summarizeDiff } from "../../../../../core/diff/summarizeDiff.ts";
 import { createPlan } from "../../../../../core/plan/plan.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../../../support/randomCases.ts";
-import { describeUserChanges } from "../../../../../../core/diff/databaseUsers.ts";
+import { describeUserChanges } from "../../../../../../core/tiers/database/diff/describeUserChanges.ts";
 import { renderConfigTextByServer } from "../../../../../../core/diff/files.ts";
 import { checkUnencryptedSecrets } from "../../../../../../program/projectFiles.ts";
 import { validate } from "../../../../../../core/config/validate.ts";

@@ -1,8 +1,0 @@
-import type { Problem } from "../problems.ts";
-import type { PartialStackFile } from "../schema/draft.ts";
-import type { KeyPathSegment } from "../schema/messages.ts";
-
-export type Group = NonNullable<NonNullable<PartialStackFile["appServers"]>[string]>;
-
-/** A problem whose key path is relative to the application group. */
-export type GroupProblem = Omit<Problem, "path"> & { key: KeyPathSegment[] };
