@@ -1,5 +1,5 @@
 import { buildSecrets, buildSpec } from "./build.ts";
-import { checkCertificateSources } from "../tiers/balancer/checks/certificates.ts";
+import { checkCertificateSources, checkCertificateKeyPairs } from "../tiers/balancer/checks/certificates.ts";
 import { checkBackup } from "../tiers/backup/checks/checkBackup.ts";
 import { checkExistingHosts } from "../hosts/checks/existing.ts";
 import { checkExternalNetwork, checkLoadBalancerAddressCount } from "./checks/external.ts";
@@ -10,7 +10,7 @@ import { checkNames } from "./checks/names.ts";
 import { checkAddressSlotsUnique } from "./checks/slots.ts";
 import { checkAuthorizedKeys } from "./checks/authorizedKeys.ts";
 import { checkDatacenters, servingDatacenterNames } from "./checks/quorum.ts";
-import { checkSecrets } from "./checks/secrets.ts";
+import { checkRootSecretStrength } from "./checks/secrets.ts";
 import { checkUnlimitedClientNetworks, checkPorts, checkServices } from "../tiers/balancer/checks/services.ts";
 import { checkMachineSource, hasKeyAtPath } from "./checks/machineSource.ts";
 import { checkStores } from "../tiers/store/checks/checkStores.ts";
@@ -27,6 +27,8 @@ import { checkStorage } from "../tiers/storage/checks/checkStorage.ts";
 import { checkHaproxyOptions } from "../tiers/balancer/checks/haproxy.ts";
 import { validateOwnConfigStack } from "../hosts/validateOwnConfigStack.ts";
 import { checkMonitoring } from "../tiers/monitoring/checks/checkMonitoring.ts";
+import { checkAppGroups } from "../tiers/app/checks/checkAppGroups.ts";
+import { checkDatabase } from "../tiers/database/checks/checkDatabase.ts";
 
 export type ValidationResult =
   { spec: Spec; secrets: Secrets; problems: [] } | { spec?: undefined; secrets?: undefined; problems: Problem[] };
@@ -95,6 +97,8 @@ function* runAllChecks(
   yield* checkPorts(draft);
   yield* checkUnlimitedClientNetworks(draft);
   yield* checkServerSettings(draft);
+  yield* checkDatabase(draft);
+  yield* checkAppGroups(draft);
   yield* checkBackup(draft);
   yield* checkStores(draft);
   yield* checkStorage(draft, raw);
@@ -102,7 +106,8 @@ function* runAllChecks(
   yield* checkMachineSource(draft, raw);
   yield* checkExistingHosts(draft, external, internal);
   yield* checkVrrp(draft);
-  yield* checkSecrets(draft);
+  yield* checkRootSecretStrength(draft.rootSecret);
+  yield* checkCertificateKeyPairs(draft);
   yield* checkCertificateSources(draft);
   yield* checkAuthorizedKeys(draft);
   yield* checkDestructiveChangeConfirmations(draft, stack);

@@ -18,12 +18,8 @@ import {
   checkSshUser,
 } from "./checks/identity.ts";
 import { checkServerStopConflicts, checkFailedServers, checkDecommissionSupport } from "./checks/machines.ts";
-import {
-  checkPasswordVersionCount,
-  checkHostKeyRotation,
-  checkNewRootSecret,
-  checkVrrpPasswordRotation,
-} from "./checks/secrets.ts";
+import { checkPasswordVersionCount, checkHostKeyRotation, checkNewRootSecret } from "./checks/secrets.ts";
+import { checkVrrpPasswordRotation } from "../tiers/balancer/diff/vrrpChanges.ts";
 import {
   checkStoresCanRotatePasswords,
   checkStoreRemoval,
@@ -32,12 +28,9 @@ import {
   checkStoreRestarts,
 } from "../tiers/store/diff/storeChanges.ts";
 import { checkTlsChange } from "../tiers/database/diff/tls.ts";
-import {
-  checkReadPortReuse,
-  checkTwoStepRolloutPrerequisites,
-  checkVrrpTransition,
-  checkVrrpChangeOnHosts,
-} from "./checks/transitions.ts";
+import { checkTwoStepRolloutPrerequisites } from "./checks/transitions.ts";
+import { checkReadPortReuse } from "./checks/transitions.ts";
+import { checkVrrpTransition, checkVrrpChangeOnHosts } from "../tiers/balancer/diff/vrrpChanges.ts";
 import { checkZoneCapacity, checkZoneChanges } from "./checks/zones.ts";
 import type { Deployed } from "../state/deployed.ts";
 import { checkDatabaseSwitches } from "../tiers/database/diff/groupDatabases.ts";

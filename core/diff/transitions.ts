@@ -11,7 +11,12 @@ import {
   getPlannedVrrpSettings,
   findCompatibleVrrpSettings,
 } from "../tiers/balancer/diff/adverts.ts";
-import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "../tiers/database/diff/endpoints.ts";
+import {
+  findOldDatabaseEndpoints,
+  formatEndpoint,
+  findOldReadEndpoints,
+  plannedReadEndpoint,
+} from "../tiers/database/diff/endpoints.ts";
 import type { Deployed } from "../state/deployed.ts";
 import { listPossiblyDeployedConfigs } from "../state/listPossiblyDeployedConfigs.ts";
 import { mapDeployedServers, type PlannedAndDeployedServer } from "./matched.ts";

@@ -4,7 +4,7 @@ import { checkExistingHosts } from "./checks/existing.ts";
 import { checkExternalNetwork } from "../config/checks/external.ts";
 import { checkMachineSource, hasKeyAtPath } from "../config/checks/machineSource.ts";
 import { checkNames } from "../config/checks/names.ts";
-import { checkSecrets } from "../config/checks/secrets.ts";
+import { checkRootSecretStrength } from "../config/checks/secrets.ts";
 import { checkVips } from "../tiers/balancer/checks/vips.ts";
 import type { Problem } from "../config/problems.ts";
 import { type PartialStackFile, sortedKeys, validateSchema } from "../config/schema/draft.ts";
@@ -116,6 +116,6 @@ function* checkValues(draft: PartialStackFile, stack: string): Generator<Problem
   // Providers often assign a separate range for VIPs.
   yield* checkVips(draft, { ...external, networks: {} });
   yield* checkExistingHosts(draft, external, undefined);
-  yield* checkSecrets(draft);
+  yield* checkRootSecretStrength(draft.rootSecret);
   yield* checkMayDestroy(draft, stack);
 }

@@ -4,7 +4,7 @@ import { execOrThrow } from "../../clients/process/exec.ts";
 import { until } from "../../clients/process/poll.ts";
 import { ACCESS_LOG_PORT } from "../../core/tiers/balancer/plan/accessLog.ts";
 import { createPlan } from "../../core/plan/plan.ts";
-import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../core/tiers/balancer/render/balancerFiles.ts";
 import { installFiles } from "../../test/daemons/installFiles.ts";
 import { VIP } from "../../test/daemons/harness/haproxySandbox.ts";
 import { findImage } from "../../test/machines/harness/image.ts";

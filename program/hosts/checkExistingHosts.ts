@@ -1,4 +1,4 @@
-import { canRotateVrrpPassword } from "../../core/diff/checks/secrets.ts";
+import { canRotateVrrpPassword } from "../../core/tiers/balancer/diff/vrrpChanges.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
 import type { Problem } from "../../core/config/problems.ts";
 import { formatNameList } from "../../core/config/schema/messages.ts";

@@ -6,7 +6,7 @@ import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/process/poll.ts";
 import { ACCESS_LOG_PORT } from "../../core/tiers/balancer/plan/accessLog.ts";
 import { createPlan } from "../../core/plan/plan.ts";
-import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../core/tiers/balancer/render/balancerFiles.ts";
 import { formatAccessLogLine } from "../../commands/logs/accessLogs.ts";
 import { temporaryFolder } from "../support/folder.ts";
 import { dualStack, type RawStack, specOf } from "../support/specs.ts";

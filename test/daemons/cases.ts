@@ -3,7 +3,7 @@ import { createPlan, type Plan } from "../../core/plan/plan.ts";
 import type { ConfigFile } from "../../core/base/file.ts";
 import { renderAppServerFiles } from "../../core/tiers/app/render/server.ts";
 import { renderDatabaseFiles } from "../../core/tiers/database/render/databaseFiles.ts";
-import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../core/tiers/balancer/render/balancerFiles.ts";
 import {
   dualStack,
   fullFeaturedStack,

@@ -5,7 +5,7 @@ import { before, test } from "node:test";
 import { until } from "../../clients/process/poll.ts";
 import { checkKeyType } from "../../core/tiers/balancer/plan/checks/keyType.ts";
 import { createPlan } from "../../core/plan/plan.ts";
-import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../core/tiers/balancer/render/balancerFiles.ts";
 import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes.ts";
 import { stackOnExistingHosts, specOf } from "../support/specs.ts";
 import { installFiles } from "./installFiles.ts";

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { type Change, computeClusterChange, NO_OPERATOR_OVERRIDES } from "../../core/diff/change.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
 import { isBackendTransitionDue, withTransitionalBackends } from "../../core/tiers/balancer/diff/backendTransition.ts";
-import { renderLoadBalancerFiles } from "../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../core/tiers/balancer/render/balancerFiles.ts";
 import { renderConfigTextByServer } from "../../core/diff/files.ts";
 import { changesLoadBalancerAddresses, renderTemporaryBundle } from "../../core/diff/transitions.ts";
 import { createRolloutRecord } from "../../core/diff/rollout.ts";

@@ -3,6 +3,7 @@ import { sortedKeys, type PartialStackFile } from "../schema/draft.ts";
 import { formatNameList, findClosestMatch, formatKeyPath, quote, type KeyPathSegment } from "../schema/messages.ts";
 import { APP_OPTION_KEYS } from "../../tiers/app/options.ts";
 import { MACHINE_SOURCES } from "../../base/machineSources.ts";
+import { checkHostKeysDiffer } from "../../hosts/checks/login.ts";
 
 /** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. `*` stands for any name. */
 const CLOUD_ONLY_KEYS: KeyPathSegment[][] = [
@@ -147,20 +148,6 @@ export function* checkMachineSource(
       cause: "applies only when ha-cluster deploys the application, but `addresses` lists unmanaged servers",
       hint: "remove it, or list the servers under `hosts` instead of `addresses`",
     };
-  }
-}
-
-/** Two hosts with the same key could not be told apart. */
-function* checkHostKeysDiffer(hostKeys: Partial<Record<string, string>> = {}): Generator<Problem> {
-  const ids = Object.keys(hostKeys).sort();
-  for (const id of ids) {
-    const first = ids.find((other) => hostKeys[other] === hostKeys[id]);
-    if (first !== id && hostKeys[id] !== undefined)
-      yield {
-        path: formatKeyPath(["machines", "hostKeys", id]),
-        cause: `is also the fingerprint of ${first!}, so both are the same host or were cloned from one`,
-        hint: "on a clone, run `rm /etc/ssh/ssh_host_* && ssh-keygen -A && systemctl restart ssh`, then `ha-cluster hosts trust`",
-      };
   }
 }
 

@@ -9,14 +9,7 @@ import { rootSecretFingerprintOf, secretVersionNumber } from "../../plan/version
 import { hostKeyKindForVersion, ROOT_SECRET_V2_PREFIX } from "../../secrets/derive.ts";
 import type { Change } from "../change.ts";
 import { isNewCluster } from "./access.ts";
-import {
-  pickOverridableVrrpSettings,
-  getDeployedVrrpSettings,
-  getPlannedVrrpSettings,
-  type VrrpAdvertSettings,
-} from "../../tiers/balancer/diff/adverts.ts";
 import type { Deployed } from "../../state/deployed.ts";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
 import { findPasswordRotationTarget } from "../sshRoutes.ts";
 
 /**
@@ -82,59 +75,6 @@ export function checkHostKeyRotation(
       hint,
     },
   ];
-}
-
-/**
- * Whether the deployed load balancers stay in contact while only some have the new VRRP password. That requires an
- * unchanged VRRP instance without a password.
- */
-export function canRotateVrrpPassword({ loadBalancers }: Pick<Plan, "loadBalancers">, deployed: Deployed): boolean {
-  const adverts = loadBalancers
-    .filter(({ id }) => id in deployed.configs)
-    .flatMap((node) => [
-      getPlannedVrrpSettings(node.syncGroup),
-      ...listPossiblyDeployedConfigs(node, deployed).map(getDeployedVrrpSettings),
-    ]);
-  const [first] = adverts;
-  return (
-    first === undefined ||
-    Object.keys(first).some((name) => {
-      const one = adverts.map((each) => each[name]);
-      return one.every((each) => each !== undefined && !each.password && isSameAdvert(each, one[0]!));
-    })
-  );
-}
-
-/** Refuses a VRRP password rotation that would split the load balancers, which get the new password one at a time. */
-export function checkVrrpPasswordRotation(
-  { loadBalancers }: Plan,
-  { vrrpPassword: configured }: Pick<Secrets, "vrrpPassword">,
-  deployed: Deployed,
-  { versions }: Pick<Change, "versions">,
-): Problem[] {
-  if (
-    configured !== undefined ||
-    versions.vrrpPassword.length === 1 ||
-    canRotateVrrpPassword({ loadBalancers }, deployed)
-  )
-    return [];
-  const isRootRotation = new Set(versions.vrrpPassword.map(rootSecretFingerprintOf)).size > 1;
-  return [
-    {
-      path: isRootRotation ? "rootSecret" : "secretVersions.vrrpPassword",
-      cause:
-        "cannot be changed in this run, because it changes the VRRP password and no VRRP instance without a password stays unchanged. During the rollout, the load balancers would lose contact and two would hold the VIPs",
-      hint: `${isRootRotation ? "restore the former root secret" : `set it back to ${versions.vrrpPassword[0]!}`}, then change it in a separate run. On IPv4-only existing hosts, every instance uses the password; see docs/rotate-secrets.md`,
-    },
-  ];
-}
-
-function isSameAdvert(one: VrrpAdvertSettings, other: VrrpAdvertSettings): boolean {
-  return (
-    one.protocol === other.protocol &&
-    one.requiresHopLimit === other.requiresHopLimit &&
-    JSON.stringify(pickOverridableVrrpSettings(one)) === JSON.stringify(pickOverridableVrrpSettings(other))
-  );
 }
 
 /** SHA-256 of the root secret in Pulumi.dev.yaml, whose passphrase is public. */

@@ -5,63 +5,13 @@ import { formatNameList, formatKeyPath } from "../../config/schema/messages.ts";
 import { certificatePath } from "../../tiers/balancer/plan/haproxy.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RolloutOverrides } from "../../tiers/balancer/plan/transition.ts";
-import { listVips } from "../../push/render/network.ts";
-import {
-  type VrrpSettingsByInstance,
-  getDeployedVrrpSettings,
-  getPlannedVrrpSettings,
-  findCompatibleVrrpSettings,
-} from "../../tiers/balancer/diff/adverts.ts";
+import { listVips } from "../../tiers/balancer/render/balancerFiles.ts";
 import type { Change } from "../change.ts";
-import { formatEndpoint, plannedReadEndpoint } from "../../tiers/database/diff/endpoints.ts";
 import type { Deployed } from "../../state/deployed.ts";
 import { changesLoadBalancerAddresses } from "../transitions.ts";
-import { listPossiblyDeployedConfigs } from "../../state/listPossiblyDeployedConfigs.ts";
 import { configKeyForAddressChange } from "../../tiers/balancer/diff/checkAddressConflicts.ts";
 import { ServerConfig } from "../../state/ServerFiles.ts";
-
-/**
- * Refuses a VRRP change if an interrupted `pulumi up` left the load balancers with different VRRP settings, and no
- * temporary settings are compatible with all of them.
- */
-export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
-  const found = kept
-    .filter(({ planned }) => planned.role === "load-balancer")
-    .flatMap(({ current }) => listPossiblyDeployedConfigs(current, deployed).map(getDeployedVrrpSettings));
-  if (plan.loadBalancers.every(({ syncGroup }) => findCompatibleVrrpSettings(found, getPlannedVrrpSettings(syncGroup))))
-    return [];
-  return [
-    {
-      path: "vrrp.routerIds",
-      cause:
-        "(or `vrrp.transport`) changes every VRRP instance, while an interrupted run has left the load balancers with different settings. Some would lose contact, and two would hold the VIPs",
-      hint: "first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before that run, then set the new values",
-    },
-  ];
-}
-
-/** Refuses to change all VRRP instances at once on existing hosts, which do not support a two-step VRRP rollout. */
-export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[] {
-  const fingerprints = (adverts: VrrpSettingsByInstance): string[] =>
-    Object.entries(adverts).map(([name, { routerId, addresses, transport, requiresHopLimit }]) =>
-      [name, routerId, transport, requiresHopLimit, ...addresses].join(" "),
-    );
-  const wouldLoseContact = plan.loadBalancers.some(({ id, syncGroup }) => {
-    const wanted = fingerprints(getPlannedVrrpSettings(syncGroup));
-    return listPossiblyDeployedConfigs({ id }, deployed)
-      .map((text) => fingerprints(getDeployedVrrpSettings(text)))
-      .some((now) => now.length > 0 && !now.some((each) => wanted.includes(each)));
-  });
-  if (!wouldLoseContact) return [];
-  return [
-    {
-      path: "vrrp.routerIds",
-      cause:
-        "would change every VRRP instance at once (router ID, VIPs or transport). During the rollout, the load balancers would lose contact and two would hold the VIPs",
-      hint: "change at most two instances in one `pulumi up`, and the last one in the next. Change none in the first run after upgrading ha-cluster",
-    },
-  ];
-}
+import { formatEndpoint, plannedReadEndpoint } from "../../tiers/database/diff/endpoints.ts";
 
 /**
  * Refuses a two-step rollout whose temporary configuration needs a new certificate or VIP. That configuration is
@@ -98,23 +48,6 @@ export function checkTwoStepRolloutPrerequisites(
       path: configKeyForTwoStepChange(plan, transitions[due[0]!.planned.id]!.transition!),
       cause: `cannot be changed in the same run that adds ${formatNameList(additions)}: the load balancers would need ${additions.length === 1 ? "it" : "them"} too early`,
       hint: "use two runs, one for each change",
-    },
-  ];
-}
-
-/**
- * Refuses to use the database's old read-write port as its read-only port. Writes would be spread over all nodes, but
- * only one node may take them.
- */
-export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem[] {
-  const readers = plannedReadEndpoint(plan);
-  const writers = Object.values(transitions).flatMap(({ transition }) => transition?.endpoints ?? []);
-  if (!readers || !writers.map(formatEndpoint).includes(formatEndpoint(readers))) return [];
-  return [
-    {
-      path: "database.readPort",
-      cause: `${readers.port} is the port that applications write to until they get the new \`database.port\``,
-      hint: "use two runs: first change `database.port`, then `database.readPort`",
     },
   ];
 }
@@ -163,4 +96,21 @@ function configKeyForTwoStepChange(
     ({ name, transport }) => (adverts[name]?.transport ?? transport) !== transport,
   );
   return changesTransport ? "vrrp.transport" : "vrrp.routerIds";
+}
+
+/**
+ * Refuses to use the database's old read-write port as its read-only port. Writes would be spread over all nodes, but
+ * only one node may take them.
+ */
+export function checkReadPortReuse(plan: Plan, { transitions }: Change): Problem[] {
+  const readers = plannedReadEndpoint(plan);
+  const writers = Object.values(transitions).flatMap(({ transition }) => transition?.endpoints ?? []);
+  if (!readers || !writers.map(formatEndpoint).includes(formatEndpoint(readers))) return [];
+  return [
+    {
+      path: "database.readPort",
+      cause: `${readers.port} is the port that applications write to until they get the new \`database.port\``,
+      hint: "use two runs: first change `database.port`, then `database.readPort`",
+    },
+  ];
 }

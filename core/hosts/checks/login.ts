@@ -140,3 +140,17 @@ function classifyOpensshKey(blob: Buffer): "usable" | "passphrase" | "none" {
   const cipher = blob.toString("latin1", magic.length + 4, magic.length + 4 + length);
   return cipher === "none" ? "usable" : "passphrase";
 }
+
+/** Two hosts with the same key could not be told apart. */
+export function* checkHostKeysDiffer(hostKeys: Partial<Record<string, string>> = {}): Generator<Problem> {
+  const ids = Object.keys(hostKeys).sort();
+  for (const id of ids) {
+    const first = ids.find((other) => hostKeys[other] === hostKeys[id]);
+    if (first !== id && hostKeys[id] !== undefined)
+      yield {
+        path: formatKeyPath(["machines", "hostKeys", id]),
+        cause: `is also the fingerprint of ${first!}, so both are the same host or were cloned from one`,
+        hint: "on a clone, run `rm /etc/ssh/ssh_host_* && ssh-keygen -A && systemctl restart ssh`, then `ha-cluster hosts trust`",
+      };
+  }
+}

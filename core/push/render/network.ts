@@ -2,7 +2,6 @@ import { parseNetwork } from "../../config/ip.ts";
 import { internalGatewayOf } from "../../plan/addresses.ts";
 import type { Plan, PlannedLoadBalancer, PlannedServer } from "../../plan/plan.ts";
 import type { Server } from "../../plan/servers.ts";
-import type { VirtualAddress } from "../../tiers/balancer/plan/vrrp.ts";
 
 /** One address of a server, with the fields that interfaces(5) and network.sh need. */
 export interface InterfaceStanza {
@@ -102,31 +101,6 @@ export function renderInterfaceAddressList(stanzas: readonly InterfaceStanza[]):
   return stanzas.map((each) => `${each.device} ${each.address}/${each.prefixLength} ${each.gateway ?? "-"}\n`).join("");
 }
 
-/** Lists every VIP that keepalived may add to this server, for drop-vips.sh. */
-export function renderVips(node: PlannedLoadBalancer): string {
-  return listVips(node)
-    .map((vip) => `${vip.interface} ${vip.address}/${vip.prefixLength}\n`)
-    .join("");
-}
-
-export function listVips({ syncGroup }: PlannedLoadBalancer): VirtualAddress[] {
-  return syncGroup.instances.flatMap((each) => [
-    each.virtualAddress,
-    ...each.additionalAddresses,
-    ...each.excludedAddresses,
-  ]);
-}
-
-/** Lists the addresses that checker.pl or check-network.sh pings. */
-export function renderPingTargets({ networks, externalInterface }: PlannedLoadBalancer): string {
-  // fe80::/10 exists on every link, so ping needs the interface name.
-  const withInterface = (gateway: string): string =>
-    gateway.startsWith("fe80:") ? `${gateway}%${externalInterface}` : gateway;
-  return networks
-    .map(({ name, source, gateway = "-", peers }) => `${[name, source, withInterface(gateway), ...peers].join(" ")}\n`)
-    .join("");
-}
-
 /**
  * The sysctl.d(5) settings of every server, which keep other hosts on the link from changing its routes or addresses.
  * They use patterns, because setting `all` has no effect for IPv6; interfaces added later inherit `default`. Userspace
@@ -146,13 +120,6 @@ net.ipv6.conf.*.accept_redirects = 0
 export const UNSENT_DATA_SYSCTL = `# Buffer little unsent data for a slow reader. This does not limit the data in flight.
 net.ipv4.tcp_notsent_lowat = 65536
 `;
-
-/**
- * The kernel settings of a load balancer. `ip_nonlocal_bind` is not needed, because haproxy binds with `transparent`.
- */
-export const LOAD_BALANCER_SYSCTLS = `# Load balancers route for the internal network. This comes first, because changing it resets other settings.
-net.ipv4.ip_forward = 1
-${BASE_SYSCTLS}${UNSENT_DATA_SYSCTL}`;
 
 function parsePrefixLength(text: string): number {
   const network = parseNetwork(text);

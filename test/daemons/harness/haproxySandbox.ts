@@ -6,7 +6,7 @@ import { ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/process/poll.ts";
 import { isDnsName } from "../../../core/config/addresses.ts";
 import type { Plan } from "../../../core/plan/plan.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { installFiles } from "../installFiles.ts";
 import type { Daemon } from "./daemon.ts";
 import type { OverlayRoot } from "./overlayRoot.ts";

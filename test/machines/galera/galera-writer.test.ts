@@ -7,7 +7,7 @@ import {
 } from "../../../clients/ssh/balancers/haproxyStats.ts";
 import { until } from "../../../clients/process/poll.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { SlowAppServer } from "../harness/app.ts";
 import { assertDone } from "../harness/databases.ts";
 import {

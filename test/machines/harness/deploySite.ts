@@ -8,7 +8,7 @@ import type { ConfigFile } from "../../../core/base/file.ts";
 import { createPlan, type Plan } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import type { DeployTarget } from "../../../commands/deploy/deployTarget.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { SAMPLES } from "../../support/samples.ts";

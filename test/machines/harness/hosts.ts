@@ -6,7 +6,10 @@ import { until } from "../../../clients/process/poll.ts";
 import { type Plan, createPlan, type PlannedLoadBalancer } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderBalancerAdoptionSettings } from "../../../core/hosts/render/existing.ts";
-import { renderLoadBalancerFiles, renderLoadBalancerSecretFiles } from "../../../core/push/render/serverFiles.ts";
+import {
+  renderLoadBalancerFiles,
+  renderLoadBalancerSecretFiles,
+} from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { dualStack, type RawStack, specOf } from "../../support/specs.ts";
 import { assertDone } from "./load-balancers.ts";
 import type { Machine } from "./machine.ts";

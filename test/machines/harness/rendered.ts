@@ -2,7 +2,7 @@ import type { Spec } from "../../../core/config/spec.ts";
 import { computeClusterChange } from "../../../core/diff/change.ts";
 import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { dualStack, type RawStack, specOf } from "../../support/specs.ts";
 import { stateOf } from "../../support/state.ts";
 import { SAMPLES } from "../../support/samples.ts";

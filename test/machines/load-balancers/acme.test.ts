@@ -6,7 +6,7 @@ import { until } from "../../../clients/process/poll.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { renderServerSecrets } from "../../../core/push/render/secrets.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import { createSelfSignedCertificate } from "../../../dev/harness/certificate.ts";

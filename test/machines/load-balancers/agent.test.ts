@@ -6,7 +6,7 @@ import { until } from "../../../clients/process/poll.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { parseRotationState } from "../../../clients/ssh/balancers/rotationState.ts";
 import { HAPROXY_AGENT_DAEMON, HAPROXY_AGENT_PORT, HAPROXY_AGENT_UNIT_FILE } from "../../../core/tiers/app/agent.ts";
 import { bootApp, allowSampleApp, pushApp } from "../harness/apps.ts";

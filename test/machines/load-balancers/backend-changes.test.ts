@@ -9,7 +9,7 @@ import { ACCESS_LOG_FOLDER } from "../../../core/tiers/balancer/plan/accessLog.t
 import { createPlan, type Plan } from "../../../core/plan/plan.ts";
 import { compactBundle, bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { ACCEPTED_QUORUM_RISK } from "../../support/changes.ts";
 import { allowSampleApp } from "../harness/apps.ts";
 import {

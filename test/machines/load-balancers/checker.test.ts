@@ -11,7 +11,7 @@ import {
 import { type FaultScripts, renderSystemctlKill } from "../../../commands/drill/faults/unit.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { specOf, stackOnExistingHosts } from "../../support/specs.ts";
 import { assertDone } from "../harness/load-balancers.ts";
 import { BalancerTrio, untilCheckFails, withFault } from "../harness/balancerTrio.ts";

@@ -12,7 +12,7 @@ import { createPlan } from "../../../core/plan/plan.ts";
 import { HAPROXY_TIMERS } from "../../../core/tiers/balancer/plan/timers.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import type { Release } from "../../../core/tiers/app/release.ts";
 import { RATE } from "../../cloud/harness/underLoad.ts";
 import { bootApp, allowSampleApp, pushApp } from "../harness/apps.ts";

@@ -6,7 +6,7 @@ import {
 } from "../../../core/tiers/balancer/diff/backendTransition.ts";
 import { parseDeployedState } from "../../../core/state/parseState.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
-import { renderLoadBalancerFiles } from "../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../core/tiers/balancer/render/balancerFiles.ts";
 import { stateOf, toConfigs } from "../../support/state.ts";
 import { pushApp } from "../harness/apps.ts";
 import { assertDone } from "../harness/load-balancers.ts";

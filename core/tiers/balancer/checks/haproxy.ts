@@ -4,7 +4,7 @@ import { hasKey, type PartialStackFile, sortedEntries, sortedKeys } from "../../
 import { isSectionHeader } from "../schema/haproxy.ts";
 import { setSecretHint } from "../../../config/schema/issues.ts";
 import { formatKeyPath, quote } from "../../../config/schema/messages.ts";
-import { readCertificateChain } from "../../../config/checks/secrets.ts";
+import { readCertificateChain } from "./certificates.ts";
 import { checkTrustedProxies } from "./services.ts";
 import { stripTrailingSlashes } from "./routing.ts";
 

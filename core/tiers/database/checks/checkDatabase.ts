@@ -6,9 +6,11 @@ import { type PartialStackFile, sortedEntries } from "../../../config/schema/dra
 import { formatNameList, formatKeyPath } from "../../../config/schema/messages.ts";
 import { checkDatabaseUsers } from "./users.ts";
 import { servingDatacenterNames } from "../../../config/checks/quorum.ts";
+import { checkValueIsSupported } from "../../../config/checks/machines.ts";
 
 /** Validates the settings that depend on the database engine. */
 export function* checkDatabase({ database, appServers, datacenters }: PartialStackFile): Generator<Problem> {
+  yield* checkValueIsSupported("database.engine", database?.engine, Object.keys(DATABASE_ENGINES));
   yield* checkDatabaseUsers({ database, appServers });
   const [name, engine] = Object.entries(DATABASE_ENGINES).find(([each]) => each === database?.engine) ?? [];
   if (!database || !engine) return;

@@ -2,12 +2,7 @@ import { RUN_ENV_VARIABLES } from "../../../base/switches.ts";
 import type { Problem } from "../../../config/problems.ts";
 import { formatNameList } from "../../../config/schema/messages.ts";
 import type { Plan } from "../../../plan/plan.ts";
-import {
-  isTlsLevelAtLeast,
-  DATABASE_TLS_LEVELS,
-  getDatabaseTlsLevel,
-  type DatabaseTlsLevel,
-} from "../tls.ts";
+import { isTlsLevelAtLeast, DATABASE_TLS_LEVELS, getDatabaseTlsLevel, type DatabaseTlsLevel } from "../tls.ts";
 import type { Change } from "../../../diff/change.ts";
 import type { Deployed } from "../../../state/deployed.ts";
 import { listPossiblyDeployedConfigs } from "../../../state/listPossiblyDeployedConfigs.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { selectLoggingBalancers } from "../../../../commands/logs/accessLogs.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
-import { renderLoadBalancerFiles } from "../../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../../core/tiers/balancer/render/balancerFiles.ts";
 import { dualStack, type RawStack, specOf, stackOnExistingHosts } from "../../../support/specs.ts";
 
 function select(stack: RawStack, server?: string): string[] {

@@ -12,7 +12,8 @@ import { validateAndPlan } from "../../../../core/plan/load.ts";
 import type { Plan } from "../../../../core/plan/plan.ts";
 import type { ConfigFile } from "../../../../core/base/file.ts";
 import { bundleFiles } from "../../../../core/push/render/bundle.ts";
-import { renderLoadBalancerFiles, renderServerFiles } from "../../../../core/push/render/serverFiles.ts";
+import { renderServerFiles } from "../../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../../core/tiers/balancer/render/balancerFiles.ts";
 import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 

@@ -6,7 +6,7 @@ import { EncryptedSecret } from "../../../../../core/base/encrypted.ts";
 import { insertSecrets } from "../../../../../core/hosts/ownConfigFiles.ts";
 import { parseStackFile } from "../../../../../core/config/readStackFile.ts";
 import { validateAndPlan } from "../../../../../core/plan/load.ts";
-import { renderLoadBalancerFiles } from "../../../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../../../core/tiers/balancer/render/balancerFiles.ts";
 import { extractSecrets } from "../../../../../commands/init/adopt/extractSecrets.ts";
 import { generateOwnConfigStack } from "../../../../../commands/init/adopt/generateOwnConfigStack.ts";
 import { readLoadBalancerFromFolder } from "../../../../../commands/init/adopt/readLoadBalancer.ts";

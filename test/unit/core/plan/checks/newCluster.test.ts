@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../../core/config/slots.ts";
 import { validateAndPlan } from "../../../../../core/plan/load.ts";
-import { renderPingTargets } from "../../../../../core/push/render/network.ts";
+import { renderPingTargets } from "../../../../../core/tiers/balancer/render/balancerFiles.ts";
 import { NOW, dualStack, stackOnExistingHosts, type RawStack } from "../../../../support/specs.ts";
 
 function validationMessages(raw: RawStack, deployed: DeployedLayout): [problems: string[], warnings: string[]] {

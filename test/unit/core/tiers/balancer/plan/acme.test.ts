@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { validateAndPlan } from "../../../../../../core/plan/load.ts";
 import { renderBalancerAdoptionSettings } from "../../../../../../core/hosts/render/existing.ts";
-import { renderLoadBalancerFiles } from "../../../../../../core/push/render/serverFiles.ts";
+import { renderLoadBalancerFiles } from "../../../../../../core/tiers/balancer/render/balancerFiles.ts";
 import { renderServerSecrets } from "../../../../../../core/push/render/secrets.ts";
 import { DerivedSecrets } from "../../../../../../core/secrets/derive.ts";
 import { dualStack, type RawStack, stackOnExistingHosts } from "../../../../../support/specs.ts";

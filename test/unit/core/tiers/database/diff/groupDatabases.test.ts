@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeUserChanges } from "../../../../../../core/tiers/database/diff/describeUserChanges.ts";
-import { describeDatabaseSwitches, planAccountLock } from "../../../../../../core/tiers/database/diff/groupDatabases.ts";
+import {
+  describeDatabaseSwitches,
+  planAccountLock,
+} from "../../../../../../core/tiers/database/diff/groupDatabases.ts";
 import { createPlan } from "../../../../../../core/plan/plan.ts";
 import { parseDeployedState } from "../../../../../../core/state/parseState.ts";
 import { findChangeProblems, testRefusedChange } from "../../../../../support/changes.ts";
