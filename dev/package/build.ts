@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { PACKAGE_ROOT } from "../../clients/project.ts";
-import { buildStackFileSchema } from "../../core/config/jsonSchema.ts";
+import { buildStackFileSchema } from "./jsonSchema.ts";
 import { renderDeclarations } from "./renderDeclarations.ts";
 
 const DIST = join(PACKAGE_ROOT, "dist");

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import ts from "typescript";
 import type { z } from "zod";
 import { PACKAGE_ROOT } from "../../clients/project.ts";
-import { buildKeySchemas } from "../../core/config/jsonSchema.ts";
+import { buildKeySchemas } from "./jsonSchema.ts";
 
 type Schema = z.core.JSONSchema.JSONSchema;
 type WrapType = (type: string) => string;

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { NONE } from "./dataProtection.ts";
-import { PULUMI_CONFIG_PREFIX } from "./engineValues.ts";
-import { getStackKeyDocs, findFieldDescription } from "./schema/introspect.ts";
-import { stackFileSchema } from "./schema/stackFile.ts";
+import { NONE } from "../../core/config/dataProtection.ts";
+import { PULUMI_CONFIG_PREFIX } from "../../core/config/engineValues.ts";
+import { getStackKeyDocs, findFieldDescription } from "../../core/config/schema/introspect.ts";
+import { stackFileSchema } from "../../core/config/schema/stackFile.ts";
 
 /** Required keys below `external` that a stack file with `external.routed` leaves out. */
 const KEYS_OPTIONAL_IF_ROUTED = ["gateway", "prefix", "vipRanges"];
