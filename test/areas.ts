@@ -1,50 +1,148 @@
-/**
- * The areas of `npm run test:long`, in running order. Except for `tools`, an area consists of the folders with its name
- * in test/machines and test/cloud.
- *
- * `minutes` is an estimate for two idle cores, warm caches and the default rates. Slow cores can take three times as
- * long as fast ones. Correct it after a run, and start a new area with 3 minutes for a cluster build and 2 for each `up`
- * that changes something. Split an area that exceeds 45 minutes, or 90 with emulated servers.
- */
-export const AREAS: Record<string, { description: string; minutes: number }> = {
-  tools: { description: "The lab's own cloud tests, and the property tests with ten times the cases", minutes: 21 },
-  "load-balancers": { description: "ACME, certificates, health checks and difficult handovers", minutes: 10 },
-  serving: { description: "Each application runtime behind HAProxy, and PHP's sessions", minutes: 17 },
-  releases: { description: "Builds, rollouts, deploy keys, workers, jobs, `exec` and `logs`", minutes: 28 },
-  containers: { description: "Container images from archives and a registry", minutes: 15 },
-  "existing-hosts": { description: "Adopting and releasing existing hosts, and `ownConfig`", minutes: 18 },
-  dedicated: { description: "A whole cluster on hosts without a cloud, and its tutorial", minutes: 25 },
-  galera: { description: "Galera's failover, data-loss guards, settings, users and TLS", minutes: 35 },
-  postgresql: { description: "PostgreSQL's failover, data-loss guards, settings and users", minutes: 30 },
-  stores: { description: "Running and maintaining Redis, MongoDB and Elasticsearch", minutes: 42 },
-  witness: { description: "Two datacenters, with and without a witness", minutes: 24 },
-  faults: { description: "Store failovers, default timers, drills and datacenter outages", minutes: 24 },
-  backups: { description: "Dumps, and the backup commands on a running cluster", minutes: 40 },
-  "physical-backups": { description: "Physical backups and point-in-time recovery", minutes: 25 },
-  "store-backups": { description: "Backups of Redis, MongoDB and Elasticsearch", minutes: 16 },
-  imports: { description: "Importing dumps, the contents of dumps, and S3", minutes: 9 },
-  access: { description: "`export`, `sql` and its tunnel", minutes: 6 },
-  fleet: { description: "Three customers in one project, from the installed package", minutes: 17 },
-  operations: { description: "`verify`, `patch`, `replace`, locks and several operators", minutes: 16 },
-  monitoring: { description: "The alert rules, and alerts for real faults", minutes: 23 },
-  networks: { description: "Changing addresses and networks, and sharing a network", minutes: 36 },
-  servers: { description: "Changing flavors, zones and datacenters", minutes: 28 },
-  security: { description: "Hostile traffic, host keys and the SSH user", minutes: 32 },
-  secrets: { description: "Rotating passwords, keys, certificates and the root secret", minutes: 11 },
-  interruptions: { description: "Randomly interrupted builds, replacements and `destroy`", minutes: 13 },
-  recovery: { description: "Lost connections, state, ports and databases", minutes: 37 },
-  upgrades: { description: "Upgrading clusters that earlier releases built", minutes: 65 },
-  "latest-upgrade": {
-    description: "The move from 0.3.0 to TLS between databases, and a PHP site on both engines",
-    minutes: 35,
+export interface Area {
+  /** What only this area proves, in addition to CI. */
+  guards: string;
+  /**
+   * The area's files and folders, relative to test/ and without `.test.ts`, with the estimated minutes of each file. A
+   * file belongs to the longest path that names it. The estimates are for two idle cores and warm caches, with several
+   * machine tests running at a time. Slow cores can take three times as long as fast ones.
+   */
+  minutes: Record<string, number>;
+}
+
+/** The journeys of `npm run test:release`, in running order. Each is a folder of steps that share one cluster. */
+export const JOURNEYS: Record<string, Area> = {
+  galera: {
+    guards:
+      "the upgrade from 0.3.0 on a bare image, rotation, repair, a lost datacenter, recovery, patch, resize, restore and network changes",
+    minutes: {
+      "cloud/galera/1-upgrade": 13,
+      "cloud/galera/2-rotation": 6,
+      "cloud/galera/3-repair": 6,
+      "cloud/galera/4-datacenter": 9,
+      "cloud/galera/5-recovery": 7,
+      "cloud/galera/6-maintenance": 7,
+      "cloud/galera/7-restore": 4,
+      "cloud/galera/8-network": 6,
+    },
   },
-  "bare-image": { description: "Building clusters from an image without their packages", minutes: 25 },
-  "debian-13": { description: "Moving a cluster to Debian 13, and its /tmp in memory", minutes: 55 },
-  examples: { description: "The demo, the installed package and the example applications", minutes: 33 },
-  storage: { description: "Faults of the shared storage, on five emulated servers", minutes: 67 },
-  "storage-operations": { description: "Growing, restoring, replacing and patching the shared storage", minutes: 30 },
-  "storage-lifecycle": { description: "Adding the shared storage, forcing a promotion, and removing it", minutes: 13 },
-  "storage-disks": { description: "The shared storage on the disks of three emulated dedicated hosts", minutes: 7 },
+  storage: {
+    guards: "adding, failing over, growing, restoring and removing the shared storage, and `storage.nfs`",
+    minutes: {
+      "cloud/storage/1-add": 9,
+      "cloud/storage/2-failover": 6,
+      "cloud/storage/3-operations": 13,
+      "cloud/storage/4-own-server": 8,
+    },
+  },
   // Last, because leaving the lab's provider mode restarts the lab.
-  provider: { description: "Cloud logins, routed networks, and a stock Debian 13 on emulated servers", minutes: 62 },
+  postgresql: {
+    guards:
+      "`HaCluster` from the installed package, a routed network, Redis, a witness, a lost state and the move to Debian 13",
+    minutes: {
+      "cloud/postgresql/1-build": 9,
+      "cloud/postgresql/2-faults": 6,
+      "cloud/postgresql/3-operations": 8,
+      "cloud/postgresql/4-debian-13": 17,
+    },
+  },
 };
+
+/** The other areas of `npm run test:release`, which run side by side. */
+export const RELEASE_AREAS: Record<string, Area> = {
+  hosts: {
+    guards: "dedicated hosts, and adopting and releasing existing hosts",
+    minutes: {
+      "cloud/existing-hosts": 10,
+      "machines/dedicated": 2,
+      "machines/dedicated/cluster": 28,
+      "machines/existing-hosts": 3,
+    },
+  },
+  machines: {
+    guards: "the server scripts of every tier: guards against data loss, rollbacks, quorum and access rules",
+    minutes: {
+      machines: 3,
+      "machines/access": 4,
+      "machines/backups": 6,
+      "machines/containers": 7,
+      "machines/debian-13/galera-upgrade": 10,
+      "machines/debian-13/postgresql-upgrade": 14,
+      "machines/faults": 5,
+      "machines/faults/redis-faults": 10,
+      "machines/galera": 5,
+      "machines/galera/galera-faults": 8,
+      "machines/galera/galera-missing-node": 7,
+      "machines/galera/galera-tls": 9,
+      "machines/latest-upgrade": 8,
+      "machines/load-balancers": 2,
+      "machines/physical-backups": 9,
+      "machines/physical-backups/galera-single-server": 4,
+      "machines/physical-backups/postgresql-single-server": 3,
+      "machines/postgresql": 4,
+      "machines/postgresql/postgresql": 12,
+      "machines/postgresql/postgresql-faults": 8,
+      "machines/postgresql/postgresql-tls": 7,
+      "machines/releases/jobs": 13,
+      "machines/releases/singleton-workers": 7,
+      "machines/serving": 4,
+      "machines/serving/php-sessions": 8,
+      "machines/serving/runtimes": 15,
+      "machines/store-backups": 6,
+      "machines/witness": 14,
+    },
+  },
+  tools: {
+    guards: "cloud logins, the lab itself, and the property tests with ten times the cases",
+    minutes: { "cloud/tools": 4 },
+  },
+};
+
+/** The areas of `npm run test:long`, in running order. */
+export const LONG_AREAS: Record<string, Area> = {
+  examples: {
+    guards: "the demo, the example applications and images, and the guides for dedicated hosts and for a lost cluster",
+    minutes: {
+      "cloud/examples": 7,
+      "cloud/examples/examples": 11,
+      "machines/containers/registry": 8,
+      "machines/dedicated/tutorial": 9,
+      "machines/examples": 5,
+    },
+  },
+  "vendor-stores": {
+    guards: "the faults, maintenance and backups of MongoDB and Elasticsearch",
+    minutes: {
+      "machines/faults/elasticsearch-faults": 12,
+      "machines/faults/mongodb-faults": 7,
+      "machines/store-backups/elasticsearch": 12,
+      "machines/store-backups/mongodb": 8,
+      "machines/stores/elasticsearch": 14,
+      "machines/stores/mongodb": 10,
+    },
+  },
+  upgrades: { guards: "upgrading a cluster that the oldest release built", minutes: { "cloud/upgrades": 11 } },
+  "bare-image": {
+    guards: "the packages that PostgreSQL, Redis, monitoring, Rails and Java install",
+    minutes: { "cloud/bare-image": 8 },
+  },
+  openstack: {
+    guards: "interrupted runs, an outdated state, a retired flavor and the move to another external network",
+    minutes: { "cloud/openstack": 8 },
+  },
+  monitoring: { guards: "the metrics and alerts of a whole cluster", minutes: { "cloud/monitoring": 9 } },
+  fleet: { guards: "one rollout across three customers", minutes: { "cloud/fleet": 17 } },
+  "storage-faults": {
+    guards: "hung and full volumes, partitions, a split brain, and the storage on the disks of dedicated hosts",
+    minutes: {
+      "cloud/storage-faults/dedicated-disks": 7,
+      "cloud/storage-faults/partitions": 22,
+      "cloud/storage-faults/volumes": 20,
+    },
+  },
+  "stock-image": {
+    guards: "Debian's own cloud image and boot volumes, on emulated servers",
+    minutes: { "cloud/stock-image": 28 },
+  },
+};
+
+export const AREAS = { ...JOURNEYS, ...RELEASE_AREAS, ...LONG_AREAS };

@@ -1,29 +1,60 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
-import { AREAS } from "./areas.ts";
+import { basename, join, dirname } from "node:path";
+import { type Area, AREAS, JOURNEYS, LONG_AREAS, RELEASE_AREAS } from "./areas.ts";
 import type { SuitePart } from "./support/runner/parts.ts";
 import type { PartQueue, Suite } from "./support/runner/runSuite.ts";
 
+/** The paths are relative to the checkout, in which the parts run. */
 function testFiles(folder: string, { recursive = false } = {}): string[] {
   const path = join(import.meta.dirname, folder);
   return (existsSync(path) ? readdirSync(path, { recursive, encoding: "utf8" }) : [])
     .filter((name) => name.endsWith(".test.ts"))
     .sort()
-    .map((name) => join(path, name));
+    .map((name) => join("test", folder, name));
 }
 
 function nodePart(name: string, ...paths: string[]): SuitePart {
-  return { name, command: [process.execPath, ...paths], count: "node" };
+  return { name, command: [process.execPath, ...paths], count: "node", testFiles: paths };
 }
+
+/** The slowest files that CI runs beside others. They start first, so that a stage doesn't end with one running alone. */
+const CI_MINUTES: Record<string, number> = {
+  "daemons: clients": 1.5,
+  "daemons: health": 1.4,
+  "daemons: ordinary-traffic": 1.2,
+  "daemons: backend-options": 1,
+  "machines: runtimes": 9,
+  "machines: backups": 8,
+  "machines: database": 8,
+  "machines: configured-release": 6,
+  "machines: failures": 4,
+  "machines: release": 4,
+  "machines: shared-folders": 4,
+  "machines: load-balancer": 3,
+  "machines: drain": 3,
+  "machines: server-drain": 2,
+  "machines: redis": 2,
+  "machines: ipv4-only": 2,
+  "machines: forged-packets": 2,
+  "machines: boot-network": 1.5,
+  "machines: access-log": 1.3,
+  "machines: php-source": 1.2,
+  "machines: storage-backups": 1.1,
+  "machines: port-security": 1,
+};
 
 /** One part for each test file directly in the folder. */
 function fileParts(prefix: string, folder: string): SuitePart[] {
-  return testFiles(folder).map((path) => nodePart(prefix + basename(path, ".test.ts"), path));
+  return testFiles(folder).map((path) => {
+    const name = prefix + basename(path, ".test.ts");
+    return { ...nodePart(name, path), minutes: CI_MINUTES[name] };
+  });
 }
 
-/** Runs the test files in one process. They must restore any global state that they change. */
+/** Runs the test files in one process. They must restore any global state that they change, and may read any file. */
 function sharedProcessPart(name: string, paths: string[]): SuitePart {
-  return { ...nodePart(name, "test/support/runner/runTogether.ts"), env: { HA_CLUSTER_TEST_FILES: paths.join("\n") } };
+  const command: SuitePart["command"] = [process.execPath, "test/support/runner/runTogether.ts"];
+  return { name, command, count: "node", env: { HA_CLUSTER_TEST_FILES: paths.join("\n") } };
 }
 
 function atLowPriority(part: SuitePart): SuitePart {
@@ -110,22 +141,10 @@ export function defaultSuite(): Suite {
   return [firstStage(), clusterStage("build", ...BASIC_CLUSTER_TESTS)];
 }
 
-/** The slowest machine tests, slowest last. They start first, so that a stage doesn't end with one running alone. */
-const SLOW_MACHINE_TESTS = [
-  ...["redis", "server-drain", "shared-folders", "load-balancer", "drain", "release", "failures", "backups"],
-  ...["configured-release", "database", "runtimes", "galera-tls", "postgresql", "redis-faults", "jobs"],
-  ...["elasticsearch-faults", "galera-point-in-time", "postgresql-point-in-time"],
-];
-
-function machineParts(prefix: string, folder: string): SuitePart[] {
-  const rank = ({ name }: SuitePart): number => SLOW_MACHINE_TESTS.indexOf(name.slice(prefix.length));
-  return fileParts(prefix, folder).sort((a, b) => rank(b) - rank(a));
-}
-
 /** Needs the cluster of `upgrade`, after its IPv6 rollout. */
 function integrationStages(): Suite {
   const onCluster = (...names: string[]): SuitePart[] => names.map((name) => clusterPart(name, "upgrade"));
-  const unassigned = new Set(machineParts("machines: ", "machines"));
+  const unassigned = new Set(fileParts("machines: ", "machines"));
   const takeMachines = (...names: string[]): SuitePart[] =>
     [...unassigned].filter((part) => names.includes(part.name.replace("machines: ", "")) && unassigned.delete(part));
   const tools: SuitePart[] = [
@@ -136,7 +155,7 @@ function integrationStages(): Suite {
     [
       inBackground([...tools, ...fileParts("pulumi: ", "daemons/pulumi")]),
       {
-        parts: onCluster("port-security", "secrets", "preflight", "refusals", "database-restart", "rollouts", "verify"),
+        parts: onCluster("secrets", "preflight", "refusals", "verify", "rollouts"),
       },
     ],
     // `existing` leaves a core idle, which is enough for tests of application servers.
@@ -169,28 +188,60 @@ export function selectableSuite(): Suite {
   return [firstStage(), clusterStage("build"), ...ciSuite().slice(1)];
 }
 
-function longToolParts(): SuitePart[] {
-  const propertyTests = [...testFiles("unit", { recursive: true }), ...testFiles("daemons/pulumi")].filter((path) =>
-    readFileSync(path, "utf8").includes("support/randomCases"),
+/** One part for each test file of these areas, in the order of the areas. CI runs the other files. */
+function areaParts(areas: Record<string, Area>): SuitePart[] {
+  const entries = Object.entries(AREAS)
+    .flatMap(([area, { minutes }]) =>
+      Object.entries(minutes).map(([prefix, each]) => ({ area, prefix, minutes: each })),
+    )
+    .sort((a, b) => b.prefix.length - a.prefix.length);
+  const files = ["cloud", "machines"]
+    .flatMap((folder) => testFiles(folder, { recursive: true }))
+    .filter((path) => !/^test\/(cloud|machines|machines\/engines)$/.test(dirname(path)));
+  return Object.keys(areas).flatMap((area) =>
+    files.flatMap((path) => {
+      const id = path.replace(/^test\/|\.test\.ts$/g, "");
+      const entry = entries.find(({ prefix }) => `${id}/`.startsWith(`${prefix}/`));
+      if (entry?.area !== area) return [];
+      const name = `${area}: ${id.replace(new RegExp(`^(cloud/${area}|cloud|machines)/`), "")}`;
+      return { ...nodePart(name, path), minutes: entry.minutes, ...(id.startsWith("cloud/") && { cluster: area }) };
+    }),
   );
+}
+
+const usesCloud = ({ cluster }: SuitePart): boolean => cluster !== undefined;
+
+/** @param parallel how many machine tests run at a time. They mostly wait. */
+function machineQueue(parts: SuitePart[], parallel: number): PartQueue {
+  return { parts: parts.filter((part) => !usesCloud(part)), concurrency: parallel };
+}
+
+/** `npm run test:release`: the journeys one after another, and then everything else side by side. */
+export function releaseSuite(parallel: number): Suite {
+  const others = areaParts(RELEASE_AREAS);
+  const propertyTests = [...testFiles("unit", { recursive: true }), ...testFiles("daemons/pulumi")].filter((path) =>
+    readFileSync(join(import.meta.dirname, "..", path), "utf8").includes("support/randomCases"),
+  );
+  const randomCases = { ...nodePart("tools: random cases", ...propertyTests), env: { HA_CLUSTER_CASE_FACTOR: "10" } };
+  const labTests: SuitePart = {
+    name: "tools: lab",
+    command: ["dev/lab/test.sh", "cloud"],
+    count: "pytest",
+    testFiles: [],
+  };
   return [
-    { name: "tools: lab: cloud", command: ["dev/lab/test.sh", "cloud"], count: "pytest" },
-    { ...nodePart("tools: random cases", ...propertyTests), env: { HA_CLUSTER_CASE_FACTOR: "10" } },
+    [{ parts: areaParts(JOURNEYS).map((part) => ({ ...part, isJourneyStep: true })) }],
+    [
+      { parts: [{ ...labTests, cluster: "tools", minutes: 8 }] },
+      { parts: [atLowPriority({ ...randomCases, minutes: 10 })] },
+    ],
+    [{ parts: others.filter(usesCloud) }, machineQueue(others, parallel)],
   ];
 }
 
-/** `npm run test:long`: an area consists of the folders with its name in test/machines and test/cloud. */
-export function longSuite(): Suite {
-  const areas = Object.keys(AREAS);
-  const cloudParts = (area: string): SuitePart[] =>
-    (area === "tools" ? longToolParts() : fileParts(`${area}: cloud/`, `cloud/${area}`)).map((part) => ({
-      ...part,
-      cluster: area,
-      timeoutHours: 3,
-    }));
-  return [
-    // Machine tests mostly wait, and many areas have fewer than three, so all areas share one queue.
-    [{ parts: areas.flatMap((area) => machineParts(`${area}: machines/`, `machines/${area}`)), concurrency: 3 }],
-    [{ parts: areas.flatMap(cloudParts) }],
-  ];
+/** `npm run test:long`: what is too slow for every release. */
+export function longSuite(parallel: number): Suite {
+  const parts = areaParts(LONG_AREAS);
+  // MongoDB and Elasticsearch keep the cores busy.
+  return [[machineQueue(parts, Math.min(parallel, 3))], [{ parts: parts.filter(usesCloud) }]];
 }

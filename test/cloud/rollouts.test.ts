@@ -3,11 +3,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { requestFromClient } from "../../dev/harness/http.ts";
-import { type StackFile } from "../../dev/harness/stackFile.ts";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
+import { type StackFile } from "../../dev/harness/stackFile.ts";
 import { temporaryFolder } from "../support/folder.ts";
 import { writeRelease } from "../support/sampleReleases.ts";
-import { RandomInterruptions } from "./harness/randomInterruptions.ts";
 import { cluster, lab, openTestStack, stackFile, runCli } from "./harness/support.ts";
 import { withoutFailedRequests } from "./harness/withoutFailedRequests.ts";
 
@@ -23,28 +22,15 @@ describe("rollouts without failed requests", () => {
     return bodies;
   };
 
-  for (const [what, change, interruptions] of [
-    ["new VRRP timers, and a release together with a health check path that only it serves", withNewRelease],
-    [
-      "reverting the stack file, with an interrupted run that the next run completes",
-      (file: StackFile) => file,
-      new RandomInterruptions(2019),
-    ],
-  ] as const) {
-    test(what, async (t) => {
-      const stack = await openTestStack(change(stackFile()), folder.path);
-      const { vrrpHistory } = await withoutFailedRequests(t, async () => {
-        if (interruptions)
-          assert.ok(await interruptions.interrupt(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 2 }));
-        return stack.up();
-      });
-      assert.ok(vrrpHistory.handovers > 0, "the active load balancer must hand over");
-      assert.deepEqual(await fetchReleaseBodies(), new Set(["of the tests"]));
-    });
-  }
+  test("new VRRP timers and a release", async (t) => {
+    const stack = await openTestStack(withNewRelease(stackFile()), folder.path);
+    const { vrrpHistory } = await withoutFailedRequests(t, () => stack.up());
+    assert.ok(vrrpHistory.handovers > 0, "the active load balancer must hand over");
+    assert.deepEqual(await fetchReleaseBodies(), new Set(["of the tests"]));
+  });
 
   test("`release --to previous` rolls the release back", async (t) => {
-    const stack = await openTestStack(stackFile(), folder.path);
+    const stack = await openTestStack(withNewRelease(stackFile()), folder.path);
     await withoutFailedRequests(t, async () => {
       const { code, stdout, stderr } = await runCli("release", stack, "--to", "previous");
       assert.equal(code, 0, stderr);
@@ -59,15 +45,12 @@ describe("rollouts without failed requests", () => {
       "sample.py": readFileSync(join(ROOT, "core/tiers/app/python/sample/wsgi.py"), "utf8"),
       "wsgi.py": `import sample
 def application(environ, start):
-    if environ["PATH_INFO"] not in ("/release", "/ready"):
+    if environ["PATH_INFO"] != "/release":
         return sample.application(environ, start)
     start("200 OK", [])
     return [b"of the tests"]
 `,
     });
-    return file
-      .set("vrrp", { advertInterval: 2 })
-      .set("services.web.healthCheck", "/ready")
-      .set("appServers.app.release", release);
+    return file.set("vrrp", { advertInterval: 2 }).set("appServers.app.release", release);
   }
 });

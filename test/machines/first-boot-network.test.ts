@@ -6,7 +6,7 @@ import { until } from "../../clients/process/poll.ts";
 import type { Machine } from "./harness/machine.ts";
 import { Site } from "./harness/site.ts";
 
-/* Tests the first boot of an internal server. Containers have no udev, so test/cloud/provider/ covers the later boots. */
+/* Tests the first boot of an internal server. Containers have no udev, so test/cloud/stock-image/ covers the later boots. */
 
 const SCRIPT = readFileSync(join(import.meta.dirname, "../../core/push/on-demand/first-boot-network.sh"), "utf8");
 

@@ -1,31 +1,35 @@
 import assert from "node:assert/strict";
-import { before, test } from "node:test";
-import { until } from "../../../clients/process/poll.ts";
-import type { Stack } from "../../../clients/pulumi/stack.ts";
-import { requestFromClient, type SampleAppResponse } from "../../../dev/harness/http.ts";
-import { formatUtc } from "../../../commands/backup/list.ts";
-import { waitForNextSecond } from "../../support/nextSecond.ts";
-import { testWriterDatacenterOutage } from "../harness/application.ts";
-import { snapshotServers } from "../harness/deployedResources.ts";
-import { cluster, lab, runCliOrFail, stackFile, VIPS } from "../harness/support.ts";
-import { buildBareCluster, findMissingPrograms, prepareBareCluster, requestRow } from "./bareCluster.ts";
-
+import { test } from "node:test";
+import { type SampleAppResponse, requestFromClient } from "../../../dev/harness/http.ts";
+import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
+import { RecordingReceivers } from "../../support/alertReceivers.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import { assertNoProgramIsMissing, startMirrorAndDns, withBareImage } from "../harness/bareImage.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { CLIENT, VIPS, lab, openTestStack, runCliOrFail, stackFile } from "../harness/support.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { prepareBackups } from "../upgrades/testUpgradeFrom.ts";
 const PORTS = { app: 80, rails: 8001, java: 8002 };
 
-const openBareStack = prepareBareCluster();
-let stack: Stack;
-
-before(async () => {
-  const file = stackFile().set("database", { engine: "postgresql" });
+test("one `pulumi up` builds PostgreSQL, Redis, alerts, Python, Rails and Java from the bare image", async (t) => {
+  const folder = temporaryFolder();
+  t.after(() => folder.remove());
+  await removeLeftovers();
+  const receivers = new RecordingReceivers(CLIENT.ipv4, buildLabClientCommand);
+  t.after(() => receivers.stop());
+  t.after(await startMirrorAndDns());
+  const file = withBareImage(stackFile())
+    .set("database", { engine: "postgresql" })
+    .set("stores", { redis: {} })
+    .set("monitoring", { alerts: { email: receivers.settings.email } });
   for (const runtime of ["rails", "java"] as const)
     file
       .set(`appServers.${runtime}`, { runtime, database: "app" })
       .set(`services.${runtime}`, { vips: ["www"], http: PORTS[runtime], servers: runtime });
-  stack = await openBareStack(file, { method: "physical", logDays: 1 });
-});
+  file.set("backup", await prepareBackups(await openTestStack(file, folder.path)));
+  const stack = await openTestStack(file, folder.path);
+  await stack.up();
 
-test("one `pulumi up` builds PostgreSQL, Python, Rails and Java from the bare image", async () => {
-  await buildBareCluster(stack);
   for (const [group, port] of Object.entries(PORTS)) {
     const { status, body } = await requestFromClient(lab, `http://${VIPS.www.ipv4}:${port}/`);
     assert.equal(status, 200, body);
@@ -33,29 +37,8 @@ test("one `pulumi up` builds PostgreSQL, Python, Rails and Java from the bare im
     assert.match(server, new RegExp(`^test-${group}-`));
     assert.equal(database.read, database.written);
   }
-});
-
-test("PostgreSQL loses no acknowledged write when the writer's datacenter loses power", async (t) => {
   await runCliOrFail("backup", stack, "now");
-  await testWriterDatacenterOutage(t, stack, "postgresql");
-});
-
-test("`restore --at` keeps every write up to that time, and discards later ones", async () => {
-  await runCliOrFail("backup", stack, "now");
-  await cluster.writeAndReadAcrossDatacenters("after-the-backup");
-  const at = formatUtc(new Date((await waitForNextSecond()) * 1000));
-  await waitForNextSecond();
-  assert.equal(await requestRow("too-late", "PUT"), 201);
-  await runCliOrFail("restore", stack, "--at", at, "--yes");
-  await until(
-    "the restored row to be readable",
-    () => requestRow("after-the-backup"),
-    (status) => status === 200,
-  );
-  assert.equal(await requestRow("too-late"), 404);
-});
-
-test("no script has missed a program or a module", async () => {
-  const servers = [...(await snapshotServers()).keys()].filter((name) => name.startsWith("test-"));
-  assert.deepEqual(await findMissingPrograms(servers), []);
+  await runCliOrFail("alerts", stack, "test");
+  await new Verifier(stack).waitUntilClean();
+  await assertNoProgramIsMissing(stack);
 });

@@ -1,26 +1,36 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
+import { until } from "../../../clients/process/poll.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
 import {
   parseServerStatuses,
   SHOW_BACKENDS_COMMAND,
   buildShowDatabaseWriterCommand,
 } from "../../../clients/ssh/balancers/haproxyStats.ts";
-import { until } from "../../../clients/process/poll.ts";
-import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { databaseBackendOf } from "../../../core/tiers/database/engines.ts";
 import { STORES } from "../../../core/tiers/store/stores.ts";
-import { countLostWrites } from "../../support/monitors/writes.ts";
+import { requestFromClient } from "../../../dev/harness/http.ts";
 import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
+import { countLostWrites } from "../../support/monitors/writes.ts";
 import { snapshotServers } from "./deployedResources.ts";
-import { cluster, lab, runCli } from "./support.ts";
+import { cluster, lab, runCli, STACK_NAME } from "./support.ts";
 
 const VARIABLE_PREFIXES = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
 
-/** Returns a function that runs shell commands on an application server, with its database and store variables. */
-export function appShellIn(datacenter: string, group = "app"): (script: string) => Promise<string> {
+/** Gives a script for an application server the application's database and store variables. */
+export function withAppVariables(script: string): string {
   const printVariables = `grep -zE '^(${VARIABLE_PREFIXES})_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0`;
+  return `export $(${printVariables})\n${script}`;
+}
+
+/** Returns a function that runs scripts on a datacenter's first application server, with those variables. */
+export function appShellIn(
+  datacenter: string,
+  group = "app",
+  of = { lab, name: STACK_NAME },
+): (script: string) => Promise<string> {
   return async (script) =>
-    (await lab.sshOrThrow(`test-${group}-${datacenter}-1`, `export $(${printVariables})\n${script}`)).trim();
+    (await of.lab.sshOrThrow(`${of.name}-${group}-${datacenter}-1`, withAppVariables(script))).trim();
 }
 
 /**
@@ -28,7 +38,7 @@ export function appShellIn(datacenter: string, group = "app"): (script: string) 
  *
  * @param duringOutage receives a function that powers off all servers of the datacenter
  */
-export async function withDatacenterOutage(
+async function withDatacenterOutage(
   stack: Stack,
   datacenter: string,
   duringOutage: (powerOff: () => Promise<unknown>) => Promise<void>,
@@ -63,4 +73,9 @@ export async function testWriterDatacenterOutage(t: TestContext, stack: Stack, e
       assert.equal(await countLostWrites(t, engine, appShellIn(survivors[0]!), powerOff), 0);
     });
   }
+}
+
+/** Reads or writes a row through the sample application, and returns the HTTP status. */
+export async function requestRow(token: string, method = "GET"): Promise<number> {
+  return (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
 }

@@ -9,7 +9,7 @@ import { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 
 /** The lab host's address on the network `public`. */
-const HOST_ADDRESS = "203.0.113.1";
+export const HOST_ADDRESS = "203.0.113.1";
 export const COMMAND_OPTIONS = { timeout: 1_800_000 };
 
 /** A stack in the lab's OpenStack project `member`, which has only the permissions of an ordinary account. */
@@ -18,7 +18,8 @@ export class MemberProject {
   readonly configFile: string;
   /** Exists if {@link open} turned provider mode on. */
   private readonly modeMarker: string;
-  private stack!: Stack;
+  /** Set by {@link open}. */
+  stack!: Stack;
   readonly name: string;
   readonly folder: string;
 
@@ -44,7 +45,15 @@ export class MemberProject {
     await runLabCommand("up", "--provider", ...(qemuImage ? ["--qemu"] : []));
     const environment = { ...(await this.lab.environment()), ...(qemuImage && { HA_CLUSTER_SSH_TIMEOUT: "180" }) };
     const { name, configFile } = this;
-    this.stack = await Stack.openExisting({ name, configFile, state, passphrase: LAB_PASSPHRASE, environment });
+    const checkout = this.isPackageInstalled ? this.folder : ROOT;
+    this.stack = await Stack.openExisting({
+      name,
+      checkout,
+      configFile,
+      state,
+      passphrase: LAB_PASSPHRASE,
+      environment,
+    });
     const session = await CloudSession.open(resolveCloudAccess({ cloud: "lab-member" }, environment));
     return { stack: this.stack, session };
   }
@@ -77,7 +86,15 @@ export class MemberProject {
   tryCli(command: string, ...args: string[]): Promise<ExecResult> {
     const selection = ["--stack", this.name, ...(command === "init" ? [] : ["--config-file", this.configFile])];
     const options = { ...COMMAND_OPTIONS, cwd: this.folder, env: this.stack.env };
-    return exec(join(ROOT, "commands/bin.js"), [command, ...selection, ...args], options);
+    const program = this.isPackageInstalled
+      ? join(this.folder, "node_modules/.bin/ha-cluster")
+      : join(ROOT, "commands/bin.js");
+    return exec(program, [command, ...selection, ...args], options);
+  }
+
+  /** If so, the folder is a Pulumi project with a program of its own. */
+  private get isPackageInstalled(): boolean {
+    return existsSync(join(this.folder, "node_modules/ha-cluster"));
   }
 
   async generateStackFile(): Promise<void> {
@@ -96,6 +113,9 @@ export class MemberProject {
 
 /** The routed cluster that CI builds in one test file and destroys in another. */
 export const routedProject = new MemberProject("acme", join(LAB_STATE_FOLDER, "routed-stack"));
+
+/** The routed cluster of the `postgresql` journey. */
+export const componentProject = new MemberProject("shop", join(LAB_STATE_FOLDER, "component-stack"));
 
 function runLabCommand(...args: string[]): Promise<string> {
   return execOrThrow(LAB_SCRIPT, args, COMMAND_OPTIONS);

@@ -8,10 +8,9 @@ import { temporaryFolder } from "../../support/folder.ts";
 import { CERTIFICATE } from "../../support/specs.ts";
 import type { LabCluster } from "../../../dev/harness/cluster.ts";
 import { cluster } from "./support.ts";
-import { LOAD } from "./underLoad.ts";
 
-/** Requests per second to each URL. The cap keeps a busy machine from causing failures; HA_CLUSTER_RATE can go lower. */
-const PER_SECOND = Math.min(5, LOAD.perSecond / 2);
+/** Requests per second to each URL. A higher rate causes failures on a busy machine. */
+const PER_SECOND = 5;
 
 /** Two HTTP requests for each HTTPS request, because TLS handshakes take most of the CPU time. */
 const DEFAULT_LOAD = { perSecond: PER_SECOND, totalPerSecond: 3 * PER_SECOND };
@@ -30,7 +29,7 @@ export async function withoutFailedRequests(
     of = cluster,
     ...load
   }: { path?: string; of?: LabCluster } & Partial<
-    Pick<RolloutTrafficOptions, "families" | "perSecond" | "totalPerSecond" | "targets">
+    Pick<RolloutTrafficOptions, "families" | "perSecond" | "totalPerSecond" | "targets" | "contains">
   > = {},
 ): Promise<MeasuredRollout> {
   const folder = temporaryFolder();

@@ -32,9 +32,13 @@ export async function deployOnEmulatedServers(file: StackFile, folder: string): 
 
 export async function deployStorage(folder: string): Promise<Stack> {
   const stack = await deployOnEmulatedServers(stackWithStorage(), folder);
-  // cloud-init takes most of an emulated server's boot time, and has nothing to do after the first boot.
-  await Promise.all(STORAGE_NODES.map((node) => lab.sshOrThrow(node, "touch /etc/cloud/cloud-init.disabled; sync")));
+  await disableCloudInit();
   return stack;
+}
+
+/** cloud-init takes most of an emulated server's boot time, and has nothing to do after the first boot. */
+export async function disableCloudInit(): Promise<void> {
+  await Promise.all(STORAGE_NODES.map((node) => lab.sshOrThrow(node, "touch /etc/cloud/cloud-init.disabled; sync")));
 }
 
 /** Writes random files to the shared folder, and returns their checksums. */

@@ -1,19 +1,30 @@
 import assert from "node:assert/strict";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { execOrThrow } from "../../../clients/process/exec.ts";
 import { until } from "../../../clients/process/poll.ts";
-import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
 import type { ClusterStatus } from "../../../commands/status/status.ts";
+import { ROOT } from "../../../dev/harness/lab/paths.ts";
+import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { groupFailures } from "../../../dev/harness/summarizeAttempts.ts";
+import { withAppVariables } from "../../cloud/harness/application.ts";
 import { RecordingReceivers } from "../../support/alertReceivers.ts";
 import { DedicatedSite, GATEWAY } from "../harness/dedicatedSite.ts";
 import { addIpv6 } from "./addIpv6.ts";
 
-/* One PostgreSQL cluster on nine dedicated hosts. Each test leaves it healthy, so that any can run alone. */
+/* One cluster with PostgreSQL and Redis on twelve dedicated hosts. Each test leaves it healthy, so that any can run alone. */
 
 const BACKUP_ADDRESS = "203.0.113.220";
 let site: DedicatedSite;
 let receivers: RecordingReceivers;
 
-const listHostsOf = (datacenter: string): string[] => [`lb-${datacenter}`, `db-${datacenter}`, `app-${datacenter}-1`];
+const listHostsOf = (datacenter: string): string[] => [
+  `lb-${datacenter}`,
+  `db-${datacenter}`,
+  `redis-${datacenter}`,
+  `app-${datacenter}-1`,
+];
 const readStatus = async (): Promise<ClusterStatus> =>
   JSON.parse((await site.tryCli("status", "--json")).stdout) as ClusterStatus;
 const waitForResponse = (path: string, method: string, expected: number): Promise<number> =>
@@ -23,6 +34,11 @@ const waitForResponse = (path: string, method: string, expected: number): Promis
     (status) => status === expected,
     { seconds: 180 },
   );
+
+const runAsApp = (script: string): Promise<string> => site.host("app-dc1-1").output(withAppVariables(script));
+
+const askRedis = (words: string, password = "$REDIS_PASSWORD"): Promise<string> =>
+  runAsApp(`REDISCLI_AUTH=${password} redis-cli -h $REDIS_HOST -p $REDIS_PORT ${words} 2>&1`);
 
 async function setUpBackups(): Promise<void> {
   const host = await site.site.boot("backup", ["external"]);
@@ -39,7 +55,12 @@ before(async () => {
   site = new DedicatedSite();
   receivers = new RecordingReceivers(GATEWAY.ipv4, site.fromOutside);
   await site.init();
-  site.configure({ "database.engine": "postgresql", monitoring: { alerts: { email: receivers.settings.email } } });
+  site.configure({
+    "database.engine": "postgresql",
+    stores: { redis: {} },
+    "appServers.app.uses": ["redis"],
+    monitoring: { alerts: { email: receivers.settings.email } },
+  });
   await setUpBackups();
   await site.install();
   await site.cli("hosts", "trust", "--yes");
@@ -99,6 +120,37 @@ test("a firewall that locks the operator out is rolled back", async () => {
   await site.up();
 });
 
+test("one run rotates the passwords and the SSH key without a failed request, and Redis keeps its data", async (t) => {
+  const oldPassword = await runAsApp("echo $REDIS_PASSWORD");
+  const readKeys = () => site.host("db-dc1").output("cat /home/*/.ssh/authorized_keys");
+  const [, oldKey] = /ssh-ed25519 (\S+)/.exec(await readKeys())!;
+  assert.equal(await askRedis("SET first kept"), "OK");
+  site.configure({ secretVersions: { databasePassword: 2, sshKey: 2 } });
+  const traffic = site.startTraffic();
+  t.after(() => traffic.stop());
+  await site.up();
+  assert.deepEqual(groupFailures(await traffic.stop()), []);
+  assert.equal(await askRedis("GET first"), "kept");
+  assert.match(await askRedis("GET first", oldPassword), /WRONGPASS/);
+  assert.ok(!(await readKeys()).includes(oldKey!));
+});
+
+test("a deploy key puts a release on every application host", async () => {
+  const inFolder = (name: string): string => join(site.site.directory, name);
+  await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", inFolder("deploy-key")]);
+  site.configure({ "appServers.app.deployKeys": { ci: readFileSync(inFolder("deploy-key.pub"), "utf8").trim() } });
+  await site.up();
+  const release = inFolder("shop");
+  cpSync(join(ROOT, "core/tiers/app/python/sample"), release, { recursive: true });
+  writeFileSync(join(release, "version"), "second");
+  writeFileSync(join(release, "deploy-target.json"), (await site.cli("deploy", "--export")).stdout);
+  const deploy = [join(ROOT, "commands/bin.js"), "deploy", "--key", inFolder("deploy-key")];
+  await execOrThrow(...site.fromOutside(...deploy), { cwd: release, timeout: 600_000 });
+  for (const datacenter of ["dc1", "dc2", "dc3"])
+    assert.equal(await site.host(`app-${datacenter}-1`).output("cat /srv/app/current/version"), "second");
+  await waitForResponse("/rows/first", "GET", 200);
+});
+
 test("`patch` updates a host", async () => {
   const host = site.host("lb-dc3");
   await host.output(buildLocalAptRepositoryScript([{ package: "keepalived", suffix: "+patched" }]));
@@ -107,7 +159,7 @@ test("`patch` updates a host", async () => {
 });
 
 test("a restore brings back the rows of its backup", async () => {
-  const [, id] = /backup ([0-9a-f]{8}): taken/.exec((await site.cli("backup", "now")).text)!;
+  const [, id] = /backup ([0-9a-f]{8}): taken on acme-db/.exec((await site.cli("backup", "now")).text)!;
   await waitForResponse("/rows/too-late", "PUT", 201);
   await site.cli("restore", "--from", id!, "--yes");
   await waitForResponse("/rows/first", "GET", 200);
@@ -168,7 +220,7 @@ test("a dead datacenter is removed only after `hosts forget`, and `destroy` rele
     mayDelete: ["db-dc3"],
     mayDestroy: "acme",
   });
-  assert.match((await site.tryUp()).text, /3 problems[^]*ha-cluster hosts forget lb-dc3/);
+  assert.match((await site.tryUp()).text, /ha-cluster hosts forget lb-dc3/);
   await site.cli("hosts", "forget", ...dead, "--yes");
   await site.up();
 

@@ -32,29 +32,6 @@ export function forgeRouterAdvertisement(forged: ForgedHeaders): Buffer {
   return buildFrame(forged, PROTOCOL.icmp6, Buffer.concat([head, prefix, addressBytes("2001:db8:bad::")]), 2);
 }
 
-/** An ICMP redirect of `target` to `gateway` (RFC 792, RFC 4861 section 4.5), as if caused by an echo reply. */
-export function forgeIcmpRedirect(target: string, gateway: string, forged: ForgedHeaders): Buffer {
-  if (target.includes(":"))
-    return buildFrame(
-      forged,
-      PROTOCOL.icmp6,
-      Buffer.concat([Buffer.from([137]), Buffer.alloc(7), addressBytes(gateway), addressBytes(target)]),
-      2,
-    );
-  const sent = buildFrame(
-    { ...forged, source: forged.destination, destination: target },
-    PROTOCOL.icmp,
-    Buffer.alloc(8),
-    2,
-  );
-  return buildFrame(
-    forged,
-    PROTOCOL.icmp,
-    Buffer.concat([Buffer.from([5, 1, 0, 0]), addressBytes(gateway), sent.subarray(14)]),
-    2,
-  );
-}
-
 /** A TCP SYN (RFC 9293 section 3.1) whose handshake is never completed. */
 export function forgeTcpSyn(port: number, forged: ForgedHeaders, sourcePort = 49_152): Buffer {
   const [from, to] = [Buffer.alloc(2), Buffer.alloc(2)];

@@ -20,8 +20,10 @@ export interface SuitePart {
    */
   count: "exit" | "node" | "pytest" | "go";
   env?: NodeJS.ProcessEnv;
-  /** The time limit for the command. The default is one hour. */
-  timeoutHours?: number;
+  /** The part's test files, relative to the checkout. Without them, a change to any file outdates its result. */
+  testFiles?: string[];
+  /** The expected duration on two idle cores. The command is stopped after an hour, or four times this if that is more. */
+  minutes?: number;
   /** The name of a part that must pass first. If that part fails, this one is not run and counts as one failure. */
   needs?: string;
   /** For CPU-bound parts without deadlines, which yield to the parts that run beside them. */
@@ -31,6 +33,8 @@ export interface SuitePart {
    * project is emptied before any other such part, unless it `needs` an earlier one.
    */
   cluster?: string;
+  /** A step of a journey decides itself whether it can continue on the lab's cluster, which an earlier run may have left. */
+  isJourneyStep?: boolean;
 }
 
 /** The result of running one part of a suite. */
@@ -60,7 +64,7 @@ export async function runPart(part: SuitePart, print: (text: string) => void): P
     const result = await exec(file!, args, {
       env: { ...process.env, ...part.env },
       cwd: PACKAGE_ROOT,
-      timeout: (part.timeoutHours ?? 1) * 3_600_000,
+      timeout: Math.max(60, 4 * (part.minutes ?? 0)) * 60_000,
       echo: (text) => (part.count === "go" ? undefined : print(text)),
     });
     return readOutcome(part, result, report);

@@ -1,7 +1,7 @@
 import { describeFailure, type PartOutcome, runPart, type SuitePart } from "./parts.ts";
 import { hasPassed, type PartResult, type SavedResults } from "./results.ts";
 
-/** Parts that start in order, by default one at a time. */
+/** Parts that run in order, or several at a time and the slowest first. */
 export interface PartQueue {
   parts: SuitePart[];
   concurrency?: number;
@@ -14,8 +14,10 @@ export type Suite = PartQueue[][];
 
 export interface SuiteRunOptions {
   saved: SavedResults;
-  /** Whether to keep the saved results of parts that passed, and run only the others. */
+  /** Whether to run only the outstanding parts. */
   isResumed: boolean;
+  /** No part starts that is expected to end after this many minutes, except the first. */
+  maxMinutes?: number;
   emptyLabProject: () => Promise<void>;
   print: (text: string) => void;
 }
@@ -32,14 +34,24 @@ export function filterSuite(suite: Suite, isKept: (part: SuitePart) => boolean):
     .filter((stage) => stage.length > 0);
 }
 
-/** Runs a suite, and saves each part's result as soon as it is known. */
+/** Estimates how long the stages take, if no queue slows another one down. */
+export function estimateSuiteMinutes(suite: Suite, saved: SavedResults): number {
+  const estimateQueue = ({ parts, concurrency = 1 }: PartQueue): number => {
+    const minutes = parts.map((part) => saved.estimateMinutes(part));
+    return Math.max(...minutes, minutes.reduce((sum, each) => sum + each, 0) / concurrency);
+  };
+  return suite.reduce((sum, stage) => sum + Math.max(...stage.map(estimateQueue)), 0);
+}
+
+/** Runs a suite, and saves each part's result as soon as it is known. Omits the parts for which there was no time. */
 export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<PartResult[]> {
-  const { saved, isResumed, emptyLabProject, print } = options;
+  const { saved, isResumed, maxMinutes = Infinity, emptyLabProject, print } = options;
+  const deadline = Date.now() + maxMinutes * 60_000;
+  const expectedMinutes = new Map(listParts(suite).map((part) => [part, saved.estimateMinutes(part)]));
   const results = new Map<string, PartResult>();
-  for (const { name } of listParts(suite)) {
-    const earlier = isResumed ? saved.read(name) : undefined;
-    if (earlier && hasPassed(earlier)) results.set(name, earlier);
-    else saved.remove(name);
+  for (const part of listParts(suite)) {
+    if (!isResumed) saved.remove(part.name);
+    else if (saved.readStatus(part) === "passed") results.set(part.name, saved.read(part.name)!);
   }
   if (isResumed) print(`Resuming after ${results.size} parts that have passed.\n`);
 
@@ -54,12 +66,13 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     if (needs !== undefined && results.get(needs)?.counts.failed)
       return describeFailure(`not run: it needs ${needs}, which failed`);
     const isInherited = needs !== undefined || (typeof lab === "object" && lab.cluster === cluster && lab.isIntact);
-    if (cluster !== undefined && !isInherited) await emptyLab();
+    if (cluster !== undefined && !isInherited && !part.isJourneyStep) await emptyLab();
     return runPart(part, echo);
   };
 
   const run = async (part: SuitePart, isAlone: boolean): Promise<void> => {
     const start = Date.now();
+    const digest = saved.inputs.computeDigest(part);
     let output = "";
     const echo = (text: string): void => {
       output += text;
@@ -72,26 +85,39 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     if (!isAlone) print(output);
     if (part.cluster !== undefined) lab = { cluster: part.cluster, isIntact: hasPassed(outcome) };
     const seconds = (Date.now() - start) / 1000;
-    const result = { name: part.name, ...outcome, seconds, finishedAt: new Date().toISOString() };
+    const result = { name: part.name, ...outcome, seconds, finishedAt: new Date().toISOString(), digest };
     results.set(part.name, result);
     saved.write(result, output);
+  };
+
+  let hasStarted = false;
+  const takeNextPart = ({ parts, concurrency = 1 }: PartQueue): SuitePart | undefined => {
+    const fits = (part: SuitePart) => !hasStarted || Date.now() + expectedMinutes.get(part)! * 60_000 <= deadline;
+    if (concurrency > 1) parts.sort((a, b) => expectedMinutes.get(b)! - expectedMinutes.get(a)!);
+    const index = (concurrency > 1 ? parts : parts.slice(0, 1)).findIndex(fits);
+    hasStarted = true;
+    return index < 0 ? undefined : parts.splice(index, 1)[0];
   };
 
   const background: Promise<void>[] = [];
   const remaining = filterSuite(suite, ({ name }) => !results.has(name));
   // Even an idle cluster takes CPU time from the other tests, so one that no part will use is removed early.
-  const firstClusterPart = listParts(remaining).find(({ cluster }) => cluster !== undefined);
-  if (firstClusterPart && firstClusterPart.needs === undefined) await emptyLab();
+  const usesCluster = ({ cluster }: SuitePart): boolean => cluster !== undefined;
+  const [firstPart] = listParts(remaining);
+  const isClusterNeeded = firstPart?.isJourneyStep ?? listParts(remaining).find(usesCluster)?.needs !== undefined;
+  if (firstPart && !isClusterNeeded && listParts(suite).some(usesCluster)) await emptyLab();
   for (const stage of remaining) {
-    if (typeof lab === "object" && listParts([stage]).every(({ cluster }) => cluster === undefined)) await emptyLab();
+    if (typeof lab === "object" && !listParts([stage]).some(usesCluster)) await emptyLab();
     const workers = stage.flatMap((queue) => queue.parts.slice(0, queue.concurrency ?? 1).map(() => queue));
     const foreground = workers.filter(({ isBackground }) => !isBackground);
-    const runQueue = async ({ parts, isBackground }: PartQueue): Promise<void> => {
-      while (parts.length > 0) await run(parts.shift()!, !isBackground && foreground.length === 1);
+    const runQueue = async (queue: PartQueue): Promise<void> => {
+      for (let part; (part = takeNextPart(queue));) await run(part, !queue.isBackground && foreground.length === 1);
     };
     background.push(...workers.filter(({ isBackground }) => isBackground).map(runQueue));
     await Promise.all(foreground.map(runQueue));
+    // A later stage would remove the cluster on which the next run continues.
+    if (foreground.some(({ parts }) => parts.length > 0)) break;
   }
   await Promise.all(background);
-  return listParts(suite).map(({ name }) => results.get(name)!);
+  return listParts(suite).flatMap(({ name }) => results.get(name) ?? []);
 }

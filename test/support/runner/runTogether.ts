@@ -4,7 +4,7 @@
  */
 import "../../../dev/harness/isolateEnvironment.ts";
 import { createRequire } from "node:module";
-import { relative } from "node:path";
+import { resolve } from "node:path";
 import { after, describe } from "node:test";
 
 const load = createRequire(import.meta.filename);
@@ -19,7 +19,7 @@ function restoreEnvironment(): void {
 
 // Each file gets its own suite, so that its top-level hooks apply only to its own tests.
 for (const path of process.env.HA_CLUSTER_TEST_FILES!.split("\n"))
-  describe(relative(process.cwd(), path), () => {
-    load(path);
+  describe(path, () => {
+    load(resolve(path));
     after(restoreEnvironment);
   });

@@ -9,7 +9,7 @@ function formatSeconds(seconds: number): string {
   return `${seconds.toFixed(1).padStart(7)} s`;
 }
 
-export function formatResult({ name, counts, seconds }: PartResult): string {
+function formatResult({ name, counts, seconds }: PartResult): string {
   return `${name.padEnd(52)} ${formatCounts(counts).padEnd(34)} ${formatSeconds(seconds)}`;
 }
 

@@ -16,7 +16,7 @@ import { INSTANCE, FakePulumiStack } from "./fakePulumiStack.ts";
 
 /*
  * Tests the order in which a recovery changes the state and the cloud, and what an interrupted recovery leaves behind.
- * test/cloud/recovery/older-state.test.ts covers a real Pulumi engine and a real cloud.
+ * test/cloud/openstack/older-state.test.ts covers a real Pulumi engine and a real cloud.
  */
 
 const lockedBy = (who: string, pid: number): string =>

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { after, before, beforeEach, describe, test } from "node:test";
-import { computeClusterChange } from "../../../../core/diff/change.ts";
-import { addPortAddresses } from "../../../../program/cloud/portAddresses.ts";
-import type { Problem } from "../../../../core/config/problems.ts";
-import { createPlan } from "../../../../core/plan/plan.ts";
+import { after, before, beforeEach, test, describe } from "node:test";
 import { CloudSession } from "../../../../clients/openstack/session.ts";
-import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
-import { stateOf } from "../../../support/state.ts";
+import type { Problem } from "../../../../core/config/problems.ts";
+import { computeClusterChange } from "../../../../core/diff/change.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";
+import { addPortAddresses } from "../../../../program/cloud/portAddresses.ts";
+import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
+import { stateOf } from "../../../support/state.ts";
 
 /*
  * Tests the Neutron requests that precede a move to another external network. For a real Neutron, see
- * test/cloud/networks/subnet-moves.test.ts.
+ * test/cloud/openstack/subnet-moves.test.ts.
  */
 
 interface Port {

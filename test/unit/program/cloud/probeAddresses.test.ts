@@ -1,20 +1,17 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
+import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session.ts";
+import type { Problem } from "../../../../core/config/problems.ts";
 import { matchServers } from "../../../../core/diff/change.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import { newExternalAddresses } from "../../../../program/checks/takenAddresses.ts";
 import { checkCloudUserRole, probeAddresses } from "../../../../program/cloud/probeAddresses.ts";
-import type { Problem } from "../../../../core/config/problems.ts";
-import { createPlan } from "../../../../core/plan/plan.ts";
-import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session.ts";
 import { dualStack, specOf } from "../../../support/specs.ts";
 import { stateOf } from "../../../support/state.ts";
-import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
-/*
- * On a shared network, Neutron reveals another project's addresses only by refusing them. For a real Neutron, see
- * test/cloud/networks/shared-network.test.ts.
- */
+/* On a shared network, Neutron reveals another project's addresses only by refusing them. */
 
 /** The addresses of each port that is visible to this project, by port ID. */
 let ports: Record<string, string[]>;

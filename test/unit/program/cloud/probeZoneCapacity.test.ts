@@ -1,22 +1,19 @@
 import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { after, before, beforeEach, describe, test } from "node:test";
+import { after, before, beforeEach, test, describe } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeClusterChange, type Change } from "../../../../core/diff/change.ts";
-import type { ZoneCapacity } from "../../../../core/diff/zoneMoves.ts";
-import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity.ts";
-import { createPlan } from "../../../../core/plan/plan.ts";
 import { CloudSession } from "../../../../clients/openstack/session.ts";
 import { until } from "../../../../clients/process/poll.ts";
+import { computeClusterChange, type Change } from "../../../../core/diff/change.ts";
+import type { ZoneCapacity } from "../../../../core/diff/zoneMoves.ts";
+import { createPlan } from "../../../../core/plan/plan.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity.ts";
 import { dualStack, specOf } from "../../../support/specs.ts";
 import { stateOf } from "../../../support/state.ts";
-import { parseDeployedState } from "../../../../core/state/parseState.ts";
 
-/*
- * Tests the Nova requests that probe a zone's capacity, and that no probe server remains. For a real Nova, see
- * test/cloud/servers/zones.test.ts.
- */
+/* Tests the Nova requests that probe a zone's capacity, and that no probe server remains. */
 
 interface Probe {
   id: string;

@@ -1,34 +1,48 @@
 import assert from "node:assert/strict";
-import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { execFileSync } from "node:child_process";
+import { appendFileSync, readdirSync, readFileSync, writeFileSync, mkdirSync } from "node:fs";
+import { join, resolve, dirname } from "node:path";
 import { test, type TestContext } from "node:test";
 import { ROOT } from "../../../../dev/harness/lab/paths.ts";
-import { longSuite, selectableSuite } from "../../../suites.ts";
+import { longSuite, selectableSuite, releaseSuite } from "../../../suites.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
+import { PartInputs } from "../../../support/runner/inputs.ts";
 import type { SuitePart } from "../../../support/runner/parts.ts";
 import { SavedResults } from "../../../support/runner/results.ts";
-import { listParts, runSuite } from "../../../support/runner/runSuite.ts";
+import { listParts, runSuite, type Suite, type SuiteRunOptions } from "../../../support/runner/runSuite.ts";
 import { formatSummary } from "../../../support/runner/summary.ts";
 
 function setUp(t: TestContext) {
   const folder = temporaryFolder();
   t.after(() => folder.remove());
-  const log = join(folder.path, "events");
-  const saved = new SavedResults(folder.path);
+  const [log, checkout] = [join(folder.path, "events"), join(folder.path, "checkout")];
+  execFileSync("git", ["init", "--quiet", checkout]);
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(join(checkout, path)), { recursive: true });
+    writeFileSync(join(checkout, path), text);
+  };
+  const saved = new SavedResults(folder.path, new PartInputs(checkout));
   const part = (name: string, code: number, more: Partial<SuitePart> = {}): SuitePart => ({
     name,
     command: ["sh", "-c", `printf '${name} ' >>'${log}'; exit ${code}`],
     count: "exit",
     ...more,
   });
-  const run = async (parts: SuitePart[], isResumed = false, background: SuitePart[] = []) => {
+  const runStages = async (suite: Suite, options: Partial<SuiteRunOptions> = {}) => {
     writeFileSync(log, "");
     const emptyLabProject = () => Promise.resolve().then(() => appendFileSync(log, "empty "));
-    const suite = [[{ parts: background, isBackground: true }], [{ parts }]];
-    const results = await runSuite(suite, { saved, isResumed, emptyLabProject, print: () => undefined });
+    const results = await runSuite(suite, {
+      saved,
+      isResumed: true,
+      emptyLabProject,
+      print: () => undefined,
+      ...options,
+    });
     return [readFileSync(log, "utf8").trim(), results.map(({ counts }) => counts.failed)];
   };
-  return { part, run, log };
+  const run = (parts: SuitePart[], isResumed = false, background: SuitePart[] = []) =>
+    runStages([[{ parts: background, isBackground: true }], [{ parts }]], { isResumed });
+  return { part, run, runStages, log, saved, write, checkout };
 }
 
 test("a resumed run repeats only the parts that failed or never ran, and reports all", async (t) => {
@@ -37,6 +51,60 @@ test("a resumed run repeats only the parts that failed or never ran, and reports
   const fixed = [part("a", 0), part("b", 0), part("c", 0)];
   assert.deepEqual(await run(fixed, true), ["b c", [0, 0, 0]]);
   assert.deepEqual(await run(fixed), ["a b c", [0, 0, 0]]);
+});
+
+test("a result counts only while the source and the tests that it ran are unchanged", async (t) => {
+  const { part, run, saved, write } = setUp(t);
+  write("./test/a.test.ts", 'import "./shared/a.ts"; // See manual/other.md.');
+  write("./test/shared/a.ts", 'spawn("child.ts"); read("manual", "runbook.md");');
+  write("./test/b.test.ts", "");
+  const parts = [...["a", "b"].map((name) => part(name, 0, { testFiles: [`test/${name}.test.ts`] })), part("lint", 0)];
+  await run(parts);
+  for (const [path, repeated] of [
+    ["manual/other.md", "lint"],
+    ["./test/unused.ts", "lint"],
+    ["./test/b.test.ts", "b lint"],
+    ["./test/fixtures/child.ts", "a lint"],
+    ["manual/runbook.md", "a lint"],
+    ["./test/shared/a.ts", "a lint"],
+    ["./test/writer.py", "a b lint"],
+    ["server/push.sh", "a b lint"],
+  ] as const) {
+    write(path, "changed");
+    const outdated = parts.filter((each) => saved.readStatus(each) === "outdated").map(({ name }) => name);
+    assert.deepEqual([outdated.join(" "), (await run(parts, true))[0]], [repeated, repeated], path);
+  }
+  assert.equal((await run(parts, true))[0], "");
+});
+
+test("a result does not count if the code changed while the part ran", async (t) => {
+  const { part, run, saved, checkout } = setUp(t);
+  const editing = part("a", 0, { command: ["touch", join(checkout, "source.ts")] });
+  await run([editing]);
+  assert.equal(saved.readStatus(editing), "outdated");
+});
+
+test("a run with a time limit stops between parts, and the next one continues on the journey's cluster", async (t) => {
+  const { part, runStages } = setUp(t);
+  const step = (name: string, minutes: number) => part(name, 0, { minutes, cluster: "one", isJourneyStep: true });
+  const suite = [[{ parts: [step("a", 1), step("b", 50), step("c", 50), step("d", 1)] }], [{ parts: [part("e", 0)] }]];
+  for (const events of ["a", "b", "c d empty e"]) assert.equal((await runStages(suite, { maxMinutes: 45 }))[0], events);
+});
+
+test("parts that run side by side start with the slowest that fits into the time limit", async (t) => {
+  const { part, runStages, log } = setUp(t);
+  const command: SuitePart["command"] = [
+    "timeout",
+    "20",
+    "sh",
+    "-c",
+    `until grep -q quick '${log}'; do sleep 0.05; done`,
+  ];
+  const parts = [
+    ...Object.entries({ quick: 1, long: 50, medium: 5 }).map(([name, minutes]) => part(name, 0, { minutes })),
+    part("slowest", 0, { minutes: 60, command }),
+  ];
+  assert.deepEqual(await runStages([[{ parts, concurrency: 2 }]], { maxMinutes: 45 }), ["medium quick", [0, 0, 0]]);
 });
 
 test("a part inherits a cluster only from a part of its area that passed", async (t) => {
@@ -66,7 +134,7 @@ test("a background part runs beside later stages, and its result counts", async 
 });
 
 test("the summary ranks the files of a shared process among the other parts", () => {
-  const passed = { counts: { passed: 1, failed: 0, skipped: 0 }, failures: "", finishedAt: "" };
+  const passed = { counts: { passed: 1, failed: 0, skipped: 0 }, failures: "", finishedAt: "", digest: "" };
   const results = [
     { ...passed, name: "unit", seconds: 9, secondsByFile: { quick: 1, slow: 8 } },
     { ...passed, name: "lint", seconds: 5 },
@@ -76,7 +144,7 @@ test("the summary ranks the files of a shared process among the other parts", ()
 
 test("every test file belongs to a suite, and the suites name no missing file", () => {
   const isTest = (path: string) => path.endsWith(".test.ts");
-  const named = listParts([...selectableSuite(), ...longSuite()])
+  const named = listParts([...selectableSuite(), ...releaseSuite(1), ...longSuite(1)])
     .flatMap(({ command, env }) => env?.HA_CLUSTER_TEST_FILES?.split("\n") ?? command)
     .filter(isTest);
   const files = readdirSync(join(ROOT, "test"), { recursive: true, encoding: "utf8" }).filter(isTest);

@@ -1,0 +1,97 @@
+import assert from "node:assert/strict";
+import { after, before, test, describe } from "node:test";
+import { Nova } from "../../../clients/openstack/nova.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { temporaryFolder } from "../../support/folder.ts";
+import {
+  assertOnlyReplaced,
+  listNovaServers,
+  snapshotServers,
+  withForcedReplacement,
+} from "../harness/deployedResources.ts";
+import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
+import { createFlavor, removeFlavor } from "../harness/flavors.ts";
+import { lab, openTestStack, runCli, runCliOrFail, stackFile } from "../harness/support.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+
+const RETIRED = "ha-cluster-test-retired";
+const APP_SERVER = "test-app-dc2-1";
+const REPLACE_APP_SERVER = ["--replace", "**:Instance::app-dc2-1"];
+const FLAVOR_NOT_FOUND = /appServers\.app\.flavor\n\s+flavor ha-cluster-test-retired was not found/;
+
+const flavor = { dc1: "m1.small", dc2: RETIRED, dc3: "m1.small" };
+const onRetiredFlavor = () =>
+  stackFile().set("loadBalancers", { flavor }).set("database.flavor", flavor).set("appServers.app.flavor", flavor);
+
+describe("the provider deletes the flavor of the servers in dc2", () => {
+  const folder = temporaryFolder();
+  let stack: Stack;
+  let servers: Map<string, string>;
+
+  before(async () => {
+    await createFlavor(RETIRED, 2048);
+    stack = await ensureDeployed(onRetiredFlavor(), folder.path);
+    servers = await snapshotServers();
+    await removeFlavor(RETIRED);
+  });
+  after(async () => {
+    folder.remove();
+    await removeFlavor(RETIRED).catch(() => undefined);
+  });
+
+  async function findServerId(name: string) {
+    return (await listNovaServers()).find((server) => server.name === name)!.id;
+  }
+
+  test("`verify --repair` and `up --refresh` keep every server", async () => {
+    await runCliOrFail("verify", stack, "--repair");
+    assert.match(await stack.up(["--refresh"]), /database\.flavor\n.*was not found[^]*cannot be recreated/);
+    assert.deepEqual(await snapshotServers(), servers);
+    await assertUpChangesNothing(stack);
+  });
+
+  test("`replace` and `up --replace` name the key to change, and delete nothing", async () => {
+    const { code, stdout, stderr } = await runCli("replace", stack, APP_SERVER, "--yes");
+    assert.equal(code, 1);
+    assert.match(stdout + stderr, /If the server is broken, set the flavor for dc2 only/);
+    await assert.rejects(stack.up(REPLACE_APP_SERVER), FLAVOR_NOT_FOUND);
+    assert.deepEqual(await snapshotServers(), servers);
+  });
+
+  test("with a successor of the same name, `refresh` and `up` keep every server, and `up --replace` works", async () => {
+    await createFlavor(RETIRED, 2048);
+    await stack.runOrThrow(["refresh", "--yes", "--skip-preview", "--config-file", stack.options.configFile!]);
+    await stack.up(["--expect-no-changes"]);
+    await runCliOrFail("verify", stack, "--repair");
+    assert.deepEqual(await snapshotServers(), servers);
+    await stack.up(["--refresh", ...REPLACE_APP_SERVER]);
+    await assertOnlyReplaced(APP_SERVER, servers);
+  });
+
+  test("`up` without a preview stops at a replacement that only the provider plans", async () => {
+    servers = await snapshotServers();
+    await withForcedReplacement(stack, "db-dc2", () =>
+      assert.rejects(stack.up(), /Pulumi would replace the server db-dc2/),
+    );
+    assert.deepEqual(await snapshotServers(), servers);
+  });
+
+  test("a deleted server is recreated once it has a flavor, and the others can then be resized", async (t) => {
+    await removeFlavor(RETIRED);
+    await lab.runOpenStackCommand("server", "delete", "--wait", APP_SERVER);
+    const { code, stdout } = await stack.preview(["--refresh"]);
+    assert.notEqual(code, 0);
+    assert.match(stdout, /refuse-unplanned-replacement[^]*appServers\.app\.flavor/);
+
+    stack = await openTestStack(onRetiredFlavor().set("appServers.app.flavor", "m1.small"), folder.path);
+    await stack.up(["--refresh"]);
+    stack = await openTestStack(stackFile(), folder.path);
+    await withoutFailedRequests(t, () => stack.up(["--refresh"]), { path: "/" });
+    await assertOnlyReplaced(APP_SERVER, servers);
+    const nova = new Nova(await lab.openSession());
+    for (const name of ["test-lb-dc2", "test-db-dc2"])
+      assert.equal(await nova.findFlavorName(await findServerId(name)), "m1.small", name);
+    await assertUpChangesNothing(stack);
+    await runCliOrFail("verify", stack);
+  });
+});
