@@ -27,8 +27,15 @@ export const LOG_CHAIN_FILE = "/var/lib/ha-cluster/backup/chain";
 /** The `backup` settings for tests of dumps, which turn off all other work. */
 export const DUMPS_ONLY = { method: "dump", logDays: 0, testEveryDays: 0 };
 
-/** The commits of earlier releases. */
-const EARLIER_RELEASES = { "chains-end-at-restart": "65dddb98", "0.3.0": "4de125c0" };
+const SCRIPT_FOLDERS = "core/scripts/push core/tiers/backup core/tiers/database";
+
+/** The folders of each earlier release's backup scripts, by commit. The first release, 41a27bf, had no backups. */
+export const EARLIER_RELEASES = {
+  "1ccc81ab": "node/push tiers/backup tiers/database",
+  "65dddb98": SCRIPT_FOLDERS,
+  a8e81376: SCRIPT_FOLDERS,
+  "4de125c0": SCRIPT_FOLDERS,
+};
 
 /** A database cluster together with its backup host. */
 export class BackupSite extends BackupHostFixture {
@@ -159,13 +166,13 @@ export class BackupSite extends BackupHostFixture {
     args: string,
     method = "dump",
   ): Promise<string> {
-    const pack = `git archive ${EARLIER_RELEASES[release]} core/scripts/push core/tiers/backup core/tiers/database | base64`;
+    const pack = `git archive ${release} ${EARLIER_RELEASES[release]} | base64`;
     // Before 0.3.0, the scripts sent no client certificate, which a new PostgreSQL cluster requires.
     const certificate = "/etc/patroni/ha-cluster-tls/node.pem";
     const script = `export PGSSLCERT=${certificate} PGSSLKEY=${certificate}
 mkdir -p /opt/${release} && cd /opt/${release} && base64 -d | tar -x --transform 's|.*/||' --wildcards '*.sh' '*.pl' &&
 sed 's/^METHOD=.*/METHOD=${method}/' ${BACKUP_SETTINGS_FILE} >settings &&
-sed -i "s|^BACKUP_SETTINGS=.*|BACKUP_SETTINGS=$PWD/settings|" backup-repository.sh && chmod +x * && ./backup.sh ${args}`;
+sed -i "s|=${BACKUP_SETTINGS_FILE}$|=$PWD/settings|" backup-repository.sh && chmod +x * && ./backup.sh ${args}`;
     return assertDone(await this.machine(node).run(script, await execOrThrow("sh", ["-c", pack], { cwd: ROOT })))
       .stdout;
   }

@@ -109,7 +109,7 @@ export function registerPhysicalBackupSuite(engine: string): void {
     const datasetId = await runOnBackupNode("data");
     // The backup and the first part of the log are from an earlier release.
     await backupSite.machine(await findNode("taker")).output(`rm ${LOG_CHAIN_FILE}`);
-    await backupSite.runEarlierRelease("0.3.0", await findNode("taker"), "due", "physical");
+    await backupSite.runEarlierRelease("4de125c0", await findNode("taker"), "due", "physical");
     await addPost(2);
     const time = await waitForNextSecond();
     await assert.rejects(select(await backupSite.nodes(), { time }), /several: app, blog, undeclared\. Choose one/);

@@ -56,7 +56,7 @@ export function registerPointInTimeTests(engine: string): void {
     const lost = await countLostWrites(t, engine, backupSite.cluster.runAsClient, async () => {
       assertDone(await backupSite.push());
       await backupSite.waitUntilServing();
-      await backupSite.runEarlierRelease("chains-end-at-restart", await findBackupNode(), "due");
+      await backupSite.runEarlierRelease("65dddb98", await findBackupNode(), "due");
     });
     assert.equal(lost, 0);
     assert.equal((await listChains()).length, 1);
@@ -66,7 +66,7 @@ export function registerPointInTimeTests(engine: string): void {
   test("the second before an accidental DELETE is restored exactly, from an earlier release's chain and a log that is not uploaded yet", async (t) => {
     const { schema, selectAll } = backupSite.dialect;
     assert.equal(await backupSite.query(schema), "");
-    const dumpId = parseBackupId(await backupSite.runEarlierRelease("0.3.0", await findBackupNode(), "now"));
+    const dumpId = parseBackupId(await backupSite.runEarlierRelease("4de125c0", await findBackupNode(), "now"));
     assert.match(await runBackupCommand(await findBackupNode(), `try ${dumpId}`), /3000 rows .*orders/);
     assert.equal(await backupSite.runScheduledBackups(), "");
     assert.equal((await listChains()).length, 1);

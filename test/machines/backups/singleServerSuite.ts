@@ -9,7 +9,7 @@ import { assertDone } from "../harness/databases.ts";
 import { Site } from "../harness/site.ts";
 import { ImportSite } from "../imports/importSite.ts";
 import { PASSWORD, REPOSITORY } from "./backupHost.ts";
-import { parseBackupId } from "./backupSite.ts";
+import { EARLIER_RELEASES, parseBackupId } from "./backupSite.ts";
 
 const WIDE_COLUMNS = Array.from({ length: 60 }, (_, index) => `c${index} CHAR(200) CHARACTER SET latin1`).join();
 
@@ -170,5 +170,18 @@ INSERT INTO public.names VALUES ('é');\n`;
     assert.match(await runBackupScript(`try ${id}`), /the data files are intact/);
     await onServer("touch -d '-1 hour' /var/lib/ha-cluster/backup/check-failures");
     assert.doesNotMatch(await runTimer(), /^damaged/m);
+  });
+
+  test("a dump that each earlier release took is restored with every row", async () => {
+    const { schema, selectAll } = target.dialect;
+    assert.equal(await target.query(schema), "");
+    for (const release of Object.keys(EARLIER_RELEASES) as (keyof typeof EARLIER_RELEASES)[]) {
+      assert.equal(await target.query(`UPDATE orders SET words = '${release}' WHERE id = 7`), "");
+      const rows = await target.query(selectAll);
+      const id = parseBackupId(await target.runEarlierRelease(release, target.cluster.servers[0]!, "now"));
+      assert.equal(await target.query("DELETE FROM orders WHERE id > 5; DROP VIEW dear"), "");
+      await target.restore(id, { discard: true });
+      assert.equal(await target.query(selectAll), rows, release);
+    }
   });
 }
