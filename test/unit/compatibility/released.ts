@@ -6,11 +6,11 @@ import { parse } from "yaml";
 
 /*
  * Each folder in released/ was recorded by running that commit, and its text files list what the commit added to the
- * earlier releases. Deployed clusters and users' scripts depend on these values.
- * When a test in this folder fails, fix the product. Do not regenerate the files.
+ * earlier releases. Its Pulumi.yaml and Pulumi.dev.yaml are the commit's own. Deployed clusters and users' scripts
+ * depend on these values. When a test in this folder fails, fix the product. Do not regenerate the files.
  */
 
-const RELEASES = ["1ccc81ab", "65dddb98", "a8e81376"] as const;
+export const RELEASES = ["41a27bf", "1ccc81ab", "65dddb98", "a8e81376", "4de125c0"] as const;
 
 export const ROOT = join(import.meta.dirname, "..", "..", "..");
 
@@ -31,7 +31,7 @@ function readReleased(name: string): Buffer {
 }
 
 export const STACKS = parse(readReleased("stacks.yaml").toString(), { merge: true }) as Record<
-  "dual-stack" | "postgresql" | "existing-hosts" | "storage" | "own-config" | "services",
+  "dual-stack" | "postgresql" | "existing-hosts" | "storage" | "own-config" | "services" | "workers",
   Config
 >;
 

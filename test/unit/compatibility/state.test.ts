@@ -36,6 +36,9 @@ const OVERWRITE = { HA_CLUSTER_OVERWRITE_RUN: "1" };
 /** Lifting the released limit would update the load balancers twice, which the recorded runs did not. */
 const RELEASED_LIMIT = { services: { web: { http: 80, https: 443, certificate: "www", maxConnectionsPerServer: 11 } } };
 
+/** Only 41a27bf had an unused key pair, and security group rules that name a remote group. */
+const OBSOLETE_RESOURCE = /:Keypair::keypair$|:SecGroupRule::.*-from-lb-internal$/;
+
 function previewChange(changes: Config, state = releasedState(), env = {}): Promise<StateResource[]> {
   return runProgram(sandbox, { ...DUAL_STACK, ...RELEASED_LIMIT, ...changes }, { state, env, preview: true });
 }
@@ -61,24 +64,29 @@ describe("a new cluster has the released URNs, cloud names, state properties, pa
 
 describe("a released state is read as a finished deployment that keeps all its resources", () => {
   for (const [release, name] of [
+    ["41a27bf", "dual-stack"],
     ["1ccc81ab", "dual-stack"],
     ["65dddb98", "dual-stack"],
     ["65dddb98", "storage"],
     ["a8e81376", "dual-stack"],
     ["a8e81376", "services"],
+    ["4de125c0", "postgresql"],
+    ["4de125c0", "storage"],
+    ["4de125c0", "workers"],
   ] as const)
     test(`${name}, written by ${release}`, async () => {
       const state = releasedState(release, name);
       const next = await runProgram(sandbox, withUpgradeSteps(STACKS[name]), { state, env: OVERWRITE });
       const urns = next.map(({ urn }) => urn);
       assert.deepEqual(
-        state.map(({ urn }) => urn).filter((urn) => !urns.includes(urn)),
+        state.map(({ urn }) => urn).filter((urn) => !urns.includes(urn) && !OBSOLETE_RESOURCE.test(urn)),
         [],
       );
       const { number, made, left } = next.find((each) => resourceName(each) === "cluster")!.outputs[
         "rollout"
       ] as Config;
-      assert.deepEqual({ number, made, left }, { number: 2, made: [], left: {} });
+      // The first release did not count its runs.
+      assert.deepEqual({ number, made, left }, { number: release === "41a27bf" ? 1 : 2, made: [], left: {} });
     });
 });
 

@@ -179,3 +179,25 @@ services:
     alerts:
       email: { to: [ops@example.com], from: cluster@example.com, host: smtp.example.com }
       webhook: https://alerts.example.com/hook-of-the-tests
+
+# This stack has keys that 4de125c0 introduced.
+workers:
+  <<: *dual-stack
+  rootSecret: v2.fGh2-of-the-tests-9xQ7-32-long-Lm4P
+  image: debian-13
+  haproxy: { accessLogDays: 3 }
+  database: { engine: galera, databases: [blog], users: { author: { password: password-of-the-tests, writes: [blog] } } }
+  appServers:
+    app:
+      runtime: python
+      perDatacenter: 1
+      release: site
+      build: python3 -m compileall .
+      buildOnEachServer: true
+      rotateLogs: false
+      writable: [log]
+      workers: { beat: { command: python3 beat.py, singleton: true } }
+  monitoring:
+    alerts:
+      slack: https://slack.example.com/hook-of-the-tests
+      pagerduty: 0123456789abcdef0123456789abcdef
