@@ -1,4 +1,5 @@
 import { hostname, userInfo } from "node:os";
+import { formatIsoSecond } from "../core/base/format.ts";
 import type { MissingGitHistory } from "../core/diff/checkOverwrite.ts";
 import { exec } from "./process/exec.ts";
 import { PACKAGE_VERSION } from "./project.ts";
@@ -29,7 +30,7 @@ export async function readDeploymentAuthor(folder: string, file: string): Promis
   return {
     who: getOperatorName(),
     ...(name !== undefined && name !== "" && { name }),
-    at: `${new Date().toISOString().slice(0, 19)}Z`,
+    at: formatIsoSecond(),
     ...(commit !== undefined && { commit, tree, committed: Number(committed), changed: changes !== "" }),
     ...(text !== undefined && { file: text }),
     version: PACKAGE_VERSION,

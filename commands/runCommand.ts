@@ -26,10 +26,6 @@ export function printAndReturnExitCode(message: string, exitCode: number): numbe
   return exitCode;
 }
 
-export function errorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 export function notDeployedMessage(stackName: string): string {
   return `Stack ${stackName} has no servers yet. Deploy it with: pulumi up --stack ${stackName}`;
 }

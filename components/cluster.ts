@@ -15,7 +15,7 @@ import { AppServer, checkElectionPorts, type RestartGuard } from "./appServer.ts
 import { waitForOldConnections, pushTransitionalConfigs } from "./transitions.ts";
 import type { ClusterContext, PrerequisiteResources } from "./context.ts";
 import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission.ts";
-import { DatabaseServer, StorageServer, StoreServer, Witness } from "./internalServers.ts";
+import { DataServer } from "./internalServers.ts";
 import { GroupIsolation } from "./groupIsolation.ts";
 import { removeOldSshKeys } from "./login.ts";
 import { LoadBalancer } from "./loadBalancer.ts";
@@ -110,14 +110,8 @@ export class Cluster extends pulumi.ComponentResource {
         const gate = [...dependencies, ...(isolation?.listDeclaredServers() ?? [])];
         return new LoadBalancer(node.id, { context, node, gate }, parent);
       },
-      database: (node, jump, dependencies) =>
-        node.role === "witness"
-          ? new Witness(node.id, { context, node, jump, gate: dependencies }, parent)
-          : new DatabaseServer(node.id, { context, node, jump, gate: dependencies }, parent),
-      store: (node, jump, dependencies) =>
-        node.role === "storage"
-          ? new StorageServer(node.id, { context, node, jump, gate: dependencies }, parent)
-          : new StoreServer(node.id, { context, node, jump, gate: dependencies }, parent),
+      database: (node, jump, gate) => new DataServer(node.id, { context, node, jump, gate }, parent),
+      store: (node, jump, gate) => new DataServer(node.id, { context, node, jump, gate }, parent),
       app: (node, jump, dependencies) => {
         const declare = (gate: PrerequisiteResources, turn?: Promise<unknown>): AppServer =>
           new AppServer(node.id, { context, node, jump, gate, turn, restartGuard: args.restartGuard }, parent);

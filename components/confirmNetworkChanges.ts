@@ -34,10 +34,9 @@ async function keepConfirming(connection: PoolConnection, isRunning: () => boole
   for (;;) {
     if (token === "") await sleep(1000, undefined, { ref: false });
     if (!isRunning()) return;
-    const pool = new SshPool([]);
+    using pool = new SshPool([]);
     const command = `${SERVER_SCRIPTS_DIR}/confirm-network.sh ${token}`;
     const output = await pool.run(connection, command, "", ATTEMPT_TIMEOUT_SECONDS).catch(() => "");
-    pool.close();
     token = /^\d+$/m.exec(output)?.[0] ?? "";
   }
 }

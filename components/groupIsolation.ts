@@ -10,17 +10,6 @@ import { canRegisterHooks, type PrerequisiteResources } from "./context.ts";
  */
 const MAX_IDLE_SECONDS = 60;
 
-interface Signal {
-  promise: Promise<void>;
-  resolve: () => void;
-}
-
-function createSignal(): Signal {
-  let resolve!: () => void;
-  const promise = new Promise<void>((done) => (resolve = done));
-  return { promise, resolve };
-}
-
 interface TrackedServer {
   node: PlannedAppServer;
   dependencies: PrerequisiteResources;
@@ -37,7 +26,7 @@ interface TrackedServer {
  */
 export class GroupIsolation {
   private readonly servers = new Map<pulumi.Resource, TrackedServer>();
-  private readonly failures = new Map<string, Signal>();
+  private readonly failures = new Map<string, PromiseWithResolvers<void>>();
   /** The URNs of the resources that Pulumi is creating or updating. */
   private readonly running = new Set<string>();
   private lastActivityMs = 0;
@@ -107,8 +96,8 @@ export class GroupIsolation {
     });
   }
 
-  private failureOf(chain: string): Signal {
-    if (!this.failures.has(chain)) this.failures.set(chain, createSignal());
+  private failureOf(chain: string): PromiseWithResolvers<void> {
+    if (!this.failures.has(chain)) this.failures.set(chain, Promise.withResolvers<void>());
     return this.failures.get(chain)!;
   }
 

@@ -10,6 +10,16 @@ import { afterHostKeyInstalled } from "./login.ts";
 import type { Machine, SshConnection } from "./machines/machine.ts";
 import { pushToServer, type ServerDeploymentArgs } from "./push.ts";
 
+type PlannedDataServer = PlannedDatabase | WitnessServer | PlannedStoreServer | PlannedStorageServer;
+
+/** These names are part of the URNs in the state. */
+const COMPONENT_NAMES = {
+  database: "DatabaseServer",
+  witness: "Witness",
+  store: "StoreServer",
+  storage: "StorageServer",
+};
+
 export interface InternalServerArgs<Node> {
   context: ClusterContext;
   node: Node;
@@ -54,94 +64,44 @@ export function declareInternalServer(
   return { machine, done };
 }
 
-/** One node of the database cluster. */
-export class DatabaseServer extends pulumi.ComponentResource {
-  /** Completes when this node is synced with the cluster. */
+/** A server of the database, of a store or of the shared storage. */
+export class DataServer extends pulumi.ComponentResource {
+  /** Completes when the server has joined its peers. A storage server may still be copying their data. */
   readonly done: pulumi.Resource;
 
-  constructor(name: string, args: InternalServerArgs<PlannedDatabase>, opts?: pulumi.ComponentResourceOptions) {
-    super("ha-cluster:index:DatabaseServer", name, {}, opts);
-    const { plan, isBootstrapped } = args.context;
-    const cluster = requireDatabaseCluster(plan);
-    const { machine, done } = declareInternalServer(this, args, {
-      ...(args.node.isBootstrapNode && {
-        bootstrapStep: {
-          name: "database-founding",
-          script: getDatabaseEngine(cluster).bootstrapScript,
-          skipMessage: "the cluster exists",
-          isBootstrapped,
-        },
-      }),
-    });
+  constructor(name: string, args: InternalServerArgs<PlannedDataServer>, opts?: pulumi.ComponentResourceOptions) {
+    super(`ha-cluster:index:${COMPONENT_NAMES[args.node.role]}`, name, {}, opts);
+    const { machine, done } = declareInternalServer(this, args, { bootstrapStep: planBootstrapStep(args) });
     this.done = done;
     this.registerOutputs({ serverId: machine.id, internal: args.node.internal });
   }
 }
 
-/** The quorum member that provides the third vote for two database nodes. */
-export class Witness extends pulumi.ComponentResource {
-  /** Completes when the witness has joined the database quorum. */
-  readonly done: pulumi.Resource;
-
-  constructor(name: string, args: InternalServerArgs<WitnessServer>, opts?: pulumi.ComponentResourceOptions) {
-    super("ha-cluster:index:Witness", name, {}, opts);
-    const { machine, done } = declareInternalServer(this, args);
-    this.done = done;
-    this.registerOutputs({ serverId: machine.id, internal: args.node.internal });
+function planBootstrapStep({
+  node,
+  context: { plan, change, isBootstrapped },
+}: InternalServerArgs<PlannedDataServer>): ServerDeploymentArgs["bootstrapStep"] {
+  if (node.role === "witness" || !node.isBootstrapNode) return undefined;
+  if (node.role === "database") {
+    const script = getDatabaseEngine(requireDatabaseCluster(plan)).bootstrapScript;
+    return { name: "database-founding", script, skipMessage: "the cluster exists", isBootstrapped };
   }
-}
-
-/** One server of a store, such as a cache or a search index. */
-export class StoreServer extends pulumi.ComponentResource {
-  /** Completes when the server has joined the store and is healthy. */
-  readonly done: pulumi.Resource;
-
-  constructor(name: string, args: InternalServerArgs<PlannedStoreServer>, opts?: pulumi.ComponentResourceOptions) {
-    super("ha-cluster:index:StoreServer", name, {}, opts);
-    const { plan, change } = args.context;
-    const { store, isBootstrapNode, internal } = args.node;
-    // Servers that were imported from OpenStack after the Pulumi state was lost may already hold data.
-    const withData = [
-      ...change.configuredServers,
-      ...change.unfinished.flatMap(({ current }) => (current.adopted ? current.id : [])),
-    ];
-    const isBootstrapped = plan.stores.some((each) => each.store === store && withData.includes(each.id));
-    const { machine, done } = declareInternalServer(this, args, {
-      ...(isBootstrapNode && {
-        bootstrapStep: {
-          name: `${store}.founding`,
-          script: "store-founding.sh",
-          skipMessage: "the store exists",
-          isBootstrapped,
-        },
-      }),
-    });
-    this.done = done;
-    this.registerOutputs({ serverId: machine.id, internal });
-  }
-}
-
-/** One member of the storage cluster: a DRBD data node with its volume, or the quorum node. */
-export class StorageServer extends pulumi.ComponentResource {
-  /** Completes when the server has joined the cluster. A data node may still be copying the data from its peer. */
-  readonly done: pulumi.Resource;
-
-  constructor(name: string, args: InternalServerArgs<PlannedStorageServer>, opts?: pulumi.ComponentResourceOptions) {
-    super("ha-cluster:index:StorageServer", name, {}, opts);
-    const { plan, change } = args.context;
-    const { machine, done } = declareInternalServer(this, args, {
-      ...(args.node.isBootstrapNode && {
-        bootstrapStep: {
-          name: "storage.bootstrap",
-          script: "storage-bootstrap.sh",
-          skipMessage: "the storage exists",
-          isBootstrapped: plan.storage!.servers.some(
-            ({ id, volume }) => volume && change.configuredServers.includes(id),
-          ),
-        },
-      }),
-    });
-    this.done = done;
-    this.registerOutputs({ serverId: machine.id, internal: args.node.internal });
-  }
+  if (node.role === "storage")
+    return {
+      name: "storage.bootstrap",
+      script: "storage-bootstrap.sh",
+      skipMessage: "the storage exists",
+      isBootstrapped: plan.storage!.servers.some(({ id, volume }) => volume && change.configuredServers.includes(id)),
+    };
+  // Servers that were imported from OpenStack after the Pulumi state was lost may already hold data.
+  const withData = [
+    ...change.configuredServers,
+    ...change.unfinished.flatMap(({ current }) => (current.adopted ? current.id : [])),
+  ];
+  return {
+    name: `${node.store}.founding`,
+    script: "store-founding.sh",
+    skipMessage: "the store exists",
+    isBootstrapped: plan.stores.some(({ store, id }) => store === node.store && withData.includes(id)),
+  };
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
@@ -65,7 +65,7 @@ export class NodeScripts {
   private write(comment: string): string {
     NodeScripts.folder ??= createPrivateFolder("scripts");
     const text = `${this.text}#${comment}\n`;
-    const path = join(NodeScripts.folder, createHash("sha256").update(text).digest("hex"));
+    const path = join(NodeScripts.folder, hash("sha256", text));
     writeFileSync(path, text);
     this.paths.set(comment, path);
     return path;

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import type { RestartGuard } from "../components/appServer.ts";
+import { errorMessage } from "../core/base/format.ts";
 import { checkSshExposure, isNewCluster } from "../core/diff/checks/access.ts";
 import type { Deployed } from "../core/state/deployed.ts";
 import { addressesInUse } from "../core/diff/addressesInUse.ts";
@@ -122,7 +123,7 @@ function readServerScripts(): NodeFiles {
 export async function readDeployedState(stack: string): Promise<Deployed> {
   const deployed = await readState(`${pulumi.getOrganization()}/${pulumi.getProject()}/${stack}`).catch(
     (error: unknown) => {
-      const cause = (error instanceof Error ? error.message : String(error)).replace(/\.$/, "");
+      const cause = errorMessage(error).replace(/\.$/, "");
       throw new pulumi.RunError(
         `Cannot read the Pulumi state of stack "${stack}": ${cause}. Nothing was changed. Check that \`pulumi stack export --stack ${stack}\` works.`,
       );

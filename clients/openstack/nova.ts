@@ -1,5 +1,5 @@
 import { until } from "../process/poll.ts";
-import { type CloudSession, httpStatusOf } from "./session.ts";
+import { type CloudSession, ignoreNotFound } from "./session.ts";
 
 export interface NovaServer {
   id: string;
@@ -49,12 +49,6 @@ const PORT_ATTACH_TIMEOUT_SECONDS = 120;
 /** The same limit as the OpenStack provider's, for each half of a resize. */
 const RESIZE_TIMEOUT_SECONDS = 1800;
 
-/** For `catch`: a resource that does not exist is undefined, and other errors remain. */
-function ignoreNotFound(error: unknown): undefined {
-  if (httpStatusOf(error) !== 404) throw error;
-  return undefined;
-}
-
 /** A minimal Nova client. It is needed because a Pulumi refresh does not detect that a server is in ERROR. */
 export class Nova {
   private readonly session: CloudSession;
@@ -73,11 +67,8 @@ export class Nova {
    * name: the server list omits Nova cells that are down, and the ID misses a server recreated since the Pulumi state
    * was saved.
    */
-  findServerStatus(server: string, name: string): Promise<string | undefined> {
-    return this.status(server).catch(async (error: unknown) => {
-      if (httpStatusOf(error) !== 404) throw error;
-      return (await this.servers()).find((each) => each.name === name)?.status;
-    });
+  async findServerStatus(server: string, name: string): Promise<string | undefined> {
+    return ((await this.find(server)) ?? (await this.servers()).find((each) => each.name === name))?.status;
   }
 
   /** Returns those of the servers that no longer exist, or whose flavor was deleted or withdrawn from the project. */

@@ -128,6 +128,12 @@ export function httpStatusOf(error: unknown): number | undefined {
   return error instanceof CloudHttpError ? error.status : undefined;
 }
 
+/** For `catch`: a resource that does not exist is undefined, and other errors remain. */
+export function ignoreNotFound(error: unknown): undefined {
+  if (httpStatusOf(error) !== 404) throw error;
+  return undefined;
+}
+
 /** Whether the cloud rejected the token or the credentials. */
 export function isUnauthorized(error: unknown): boolean {
   return httpStatusOf(error) === 401;

@@ -1,5 +1,5 @@
 import type { ChildProcess } from "node:child_process";
-import { setMaxListeners } from "node:events";
+import { addAbortListener, setMaxListeners } from "node:events";
 import { constants } from "node:os";
 
 /** Thrown when a signal prevents an operation from starting or finishing. */
@@ -99,17 +99,9 @@ export function silenceInterruptMessage(): void {
 
 /** Waits for a read-only operation, but rejects at the first signal. */
 export async function awaitUnlessInterrupted<T>(operation: Promise<T>): Promise<T> {
-  let stop: () => void;
-  const stopped = new Promise<never>((_, reject) => {
-    stop = () => reject(interruptSignal.reason as InterruptedError);
-    if (interruptSignal.aborted) stop();
-    else interruptSignal.addEventListener("abort", stop);
-  });
-  try {
-    return await Promise.race([operation, stopped]);
-  } finally {
-    interruptSignal.removeEventListener("abort", stop!);
-  }
+  const { promise: stopped, reject } = Promise.withResolvers<never>();
+  using _listener = addAbortListener(interruptSignal, () => reject(interruptSignal.reason));
+  return await Promise.race([operation, stopped]);
 }
 
 function handleSignal(signal: (typeof INTERRUPT_SIGNALS)[number]): void {

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
 /**
  * Polls until the result is accepted. On timeout, throws an error that names `what` and shows the last result or error.
  */
@@ -24,7 +26,20 @@ export async function until<T>(
     }
     // By default, a long wait polls less often, which leaves the CPU to whatever it waits for.
     const pause = intervalMs ?? Math.min(1000, 200 + (Date.now() - start) / 30);
-    await new Promise((resolve) => setTimeout(resolve, pause));
+    await sleep(pause);
+  }
+}
+
+/** Polls until the result is accepted or the time is up, and returns the last result. An error ends the wait. */
+export async function pollFor<T>(
+  poll: () => Promise<T>,
+  isAccepted: (result: T) => boolean,
+  seconds: number,
+  intervalMs = 1000,
+): Promise<T> {
+  for (const deadline = Date.now() + seconds * 1000; ; await sleep(intervalMs)) {
+    const result = await poll();
+    if (isAccepted(result) || Date.now() >= deadline) return result;
   }
 }
 

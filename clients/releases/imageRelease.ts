@@ -47,15 +47,8 @@ async function readArchivedImage(file: string): Promise<ReleaseContents> {
   const { blobs, ids, writeRelease } = await readImageArchive(file);
   // Most servers lack the same layers.
   const archives = new Map<string, Promise<PackedArchive>>();
-  const packedWithout = (layers: readonly string[]): Promise<PackedArchive> => {
-    const key = layers.toSorted().join();
-    if (!archives.has(key))
-      archives.set(
-        key,
-        packRelease((folder) => writeRelease(folder, layers)),
-      );
-    return archives.get(key)!;
-  };
+  const packedWithout = (layers: readonly string[]): Promise<PackedArchive> =>
+    archives.getOrInsertComputed(layers.toSorted().join(), () => packRelease((folder) => writeRelease(folder, layers)));
   return {
     image: ids.join(", "),
     // An image's ID covers its layers, however they are compressed.

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
@@ -85,12 +85,12 @@ async function indexArchive(file: string): Promise<Map<string, ArchiveFile>> {
     // `docker save` links to a layer that occurs twice.
     if (linkpath !== "") links.push([path, posix.join(type === "Link" ? "." : posix.dirname(path), linkpath)]);
     if (type !== "File") continue;
-    const [hash, chunks] = [createHash("sha256"), [] as Uint8Array[]];
+    const [digest, chunks] = [createHash("sha256"), [] as Uint8Array[]];
     for await (const chunk of entry.body) {
-      hash.update(chunk);
+      digest.update(chunk);
       if (size <= MAX_JSON_BYTES || chunks.length === 0) chunks.push(chunk);
     }
-    files.set(path, { sha256: hash.digest("hex"), size, head: Buffer.concat(chunks) });
+    files.set(path, { sha256: digest.digest("hex"), size, head: Buffer.concat(chunks) });
   }
   for (const [path, target] of links) if (files.has(target)) files.set(path, files.get(target)!);
   return files;
@@ -140,7 +140,7 @@ function parseJsonFile<T>({ head }: ArchiveFile, schema: z.ZodType<T>): T {
 
 function toJsonFile(value: object): ArchiveFile {
   const head = Buffer.from(JSON.stringify(value));
-  return { head, size: head.length, sha256: createHash("sha256").update(head).digest("hex") };
+  return { head, size: head.length, sha256: hash("sha256", head) };
 }
 
 function describeBlob({ sha256, size }: ImageBlob, type: string): object {

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { createReadStream, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
@@ -205,9 +205,10 @@ function addBuildSettings(contents: ReleaseContents, group: AppServers): Release
   if (!hasBuildStep(group) && database === undefined) return contents;
   // The build settings count as content, so that changing them builds a new release and leaves the running one intact.
   // A new database needs the release's migration, too.
-  const fingerprint = createHash("sha256")
-    .update(JSON.stringify([dependencies, build, ...(database === undefined ? [] : [database])]))
-    .digest("hex");
+  const fingerprint = hash(
+    "sha256",
+    JSON.stringify([dependencies, build, ...(database === undefined ? [] : [database])]),
+  );
   return { ...contents, entries: [...entries, { path: BUILD_SETTINGS_ENTRY, fingerprint, bytes: 0 }] };
 }
 
@@ -306,7 +307,7 @@ function formatFileFingerprint(sha256: string, mode: number): string {
 /** Names a release by a hash of its contents, independent of file order, timestamps and archive format. */
 function computeReleaseName(file: string, parts: readonly ReleaseEntry[]): string {
   const sorted = parts.map(({ path, fingerprint }) => `${fingerprint} ${path}\n`).sort();
-  const id = createHash("sha256").update(sorted.join("")).digest("hex").slice(0, 12);
+  const id = hash("sha256", sorted.join("")).slice(0, 12);
   const name = basename(file)
     .replace(/\.(tar|tar\.gz|tgz|zip|war|jar)$/i, "")
     .replaceAll(/[^A-Za-z0-9._@+-]/g, "_")
@@ -337,17 +338,11 @@ function truncatePath(path: string, depth: number): string {
 
 /** Shortens a file listing by merging all paths deeper than `depth` into one entry per folder. */
 function collapseListingToDepth(parts: readonly ReleaseEntry[], depth: number): ReleaseEntry[] {
-  const folders = new Map<string, ReleaseEntry[]>();
-  for (const part of parts) {
-    const key = truncatePath(part.path, depth);
-    if (!folders.has(key)) folders.set(key, []);
-    folders.get(key)!.push(part);
-  }
-  return [...folders].map(([path, within]) => {
+  return [...Map.groupBy(parts, ({ path }) => truncatePath(path, depth))].map(([path, within]) => {
     const [only] = within;
     if (within.length === 1 && only!.path === path) return only!;
     const sorted = within.map((each) => `${each.fingerprint} ${each.path}`).sort();
-    return { path, fingerprint: createHash("sha256").update(sorted.join("\n")).digest("hex"), bytes: 0 };
+    return { path, fingerprint: hash("sha256", sorted.join("\n")), bytes: 0 };
   });
 }
 

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { Agent, fetch, ProxyAgent, type Response } from "undici";
 import { DEFAULT_REGISTRY, type ImageReference } from "../../core/tiers/app/container/imageReference.ts";
 import { selectProxy } from "../openstack/selectProxy.ts";
@@ -58,7 +58,7 @@ export async function resolveImageDigest(reference: ImageReference, login?: Regi
     const digest = requireOk(response).headers.get("docker-content-digest") ?? "";
     if (/^sha256:[0-9a-f]{64}$/.test(digest)) return digest;
     const manifest = await requireOk(await request("GET", url, authorization)).arrayBuffer();
-    return `sha256:${createHash("sha256").update(Buffer.from(manifest)).digest("hex")}`;
+    return `sha256:${hash("sha256", Buffer.from(manifest))}`;
   } finally {
     await dispatcher.destroy();
   }

@@ -10,6 +10,7 @@ import { exec, type ExecOptions, type ExecResult, requireSuccess } from "../proc
 import { interruptSignal } from "../process/interruption.ts";
 import { createPrivateFolder, ensureSocketFolder } from "../process/privateFolder.ts";
 import type { SshAccess } from "../pulumi/sshAccess.ts";
+import { JumpHosts } from "./jumpHosts.ts";
 import { readSshTimeout } from "./sshTimeout.ts";
 
 /** The exit code with which ssh reports its own failure, as opposed to a failure of the remote command. */
@@ -65,14 +66,16 @@ export class SshClient {
   private readonly configFile: string;
   /** The ssh arguments that last reached each server. */
   private readonly routes = new Map<string, string[]>();
-  /** The destinations of the servers whose last connection failed. As jump hosts, they are tried last. */
-  private readonly failedDestinations = new Set<string>();
+  private readonly jumpHosts: JumpHosts;
   private readonly access: SshAccess;
   private readonly options: SshClientOptions;
 
   constructor(access: SshAccess, options: SshClientOptions = {}) {
     this.access = access;
     this.options = options;
+    // A load balancer that is itself behind a jump host, or on another port, cannot stand in.
+    const standIns = access.jumpHosts?.flatMap((name) => /^ssh (\S+)$/.exec(access.ssh[name] ?? "")?.[1] ?? []);
+    this.jumpHosts = new JumpHosts(standIns ?? []);
     const { keys = [], identity = ["IdentityAgent none"], isPatient = false } = options;
     const seconds = readSshTimeout(isPatient ? 15 : undefined);
     const write = (name: string, lines: readonly string[]): string => {
@@ -110,19 +113,21 @@ export class SshClient {
   ): Promise<ExecResult> {
     const { ownSession = false } = this.options;
     const errors = new Set<string>();
-    for (const route of triesAllJumpHosts ? this.listRoutes(name) : [this.getRoute(name)]) {
+    const attempt = async (route: string[]): Promise<ExecResult | undefined> => {
       const args = ["-F", this.configFile, ...route, command];
       const result = await exec("ssh", args, { ...streams, timeout: seconds * 1000, ownSession });
-      if (result.code !== SSH_FAILURE_EXIT_CODE) {
-        this.routes.set(name, route);
-        this.failedDestinations.delete(route.at(-1)!);
-        return result;
-      }
-      this.failedDestinations.add(route.at(-1)!);
-      if (!triesAllJumpHosts || (interruptSignal.aborted && !ownSession)) return result;
-      errors.add(result.stderr);
-    }
-    return { code: SSH_FAILURE_EXIT_CODE, stdout: "", stderr: [...errors].join("") };
+      const isConnected = result.code !== SSH_FAILURE_EXIT_CODE;
+      this.jumpHosts.record(route.at(-1)!, isConnected);
+      if (isConnected) this.routes.set(name, route);
+      else errors.add(result.stderr);
+      return isConnected || !triesAllJumpHosts || (interruptSignal.aborted && !ownSession) ? result : undefined;
+    };
+    const usual = this.getRoute(name);
+    const index = triesAllJumpHosts ? usual.indexOf("-J") + 1 : 0;
+    const result = await (index === 0
+      ? attempt(usual)
+      : this.jumpHosts.find(usual[index]!, (host) => attempt(usual.with(index, host))));
+    return result ?? { code: SSH_FAILURE_EXIT_CODE, stdout: "", stderr: [...errors].join("") };
   }
 
   /** Like {@link exec}, but runs a script as root. */
@@ -267,18 +272,6 @@ export class SshClient {
     if (ssh[name] === undefined)
       throw new Error(`Unknown server ${name}. The servers are: ${Object.keys(ssh).join(", ")}`);
     return this.routes.get(name) ?? ssh[name].split(" ").slice(1);
-  }
-
-  private listRoutes(name: string): string[][] {
-    const route = this.getRoute(name);
-    const index = route.indexOf("-J") + 1;
-    if (index === 0) return [route];
-    const { ssh, jumpHosts = [] } = this.access;
-    // A load balancer that is itself behind a jump host, or on another port, cannot stand in.
-    const others = jumpHosts.flatMap((each) => /^ssh (\S+)$/.exec(ssh[each] ?? "")?.[1] ?? []);
-    return [...new Set([route[index]!, ...others])]
-      .sort((a, b) => Number(this.failedDestinations.has(a)) - Number(this.failedDestinations.has(b)))
-      .map((host) => route.with(index, host));
   }
 }
 

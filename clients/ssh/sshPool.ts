@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
 import { toOpenSshPrivateKey, sshFingerprint } from "../../core/secrets/openssh.ts";
 import type { RecordedSshConnection } from "../../core/state/inventory.ts";
+import { JumpHosts } from "./jumpHosts.ts";
 import { readSshTimeout } from "./sshTimeout.ts";
 
 export interface SshServer {
@@ -42,14 +43,19 @@ export class SshPool {
   private readonly timeoutSeconds = readSshTimeout();
   private isClosed = false;
   private readonly servers: readonly SshServer[];
+  private readonly standIns: Map<string, PoolConnection>;
+  private readonly jumpHosts: JumpHosts;
   private readonly keepaliveInterval: number;
 
   /**
    * @param servers their load balancers stand in for a jump host that is down
-   * @param keepaliveInterval in milliseconds. If set, the connections keep the process alive until {@link close}.
+   * @param keepaliveInterval in milliseconds. If set, the connections keep the process alive until the pool is disposed of.
    */
   constructor(servers: readonly SshServer[], keepaliveInterval = 0) {
     this.servers = servers;
+    const standIns = servers.filter(({ role, connection }) => role === "load-balancer" && !connection.proxy);
+    this.standIns = new Map(standIns.map(({ connection }) => [connection.host, connection]));
+    this.jumpHosts = new JumpHosts([...this.standIns.keys()]);
     this.keepaliveInterval = keepaliveInterval;
   }
 
@@ -65,10 +71,8 @@ export class SshPool {
   ): Promise<{ channel: ClientChannel; disconnect: () => void }> {
     const client = await this.getClient(connection);
     const disconnect = (): void => void client.emit("error", new Error("no response"));
-    const opened = new Promise<ClientChannel>((resolve, reject) => {
-      const sudo = connection.user === "root" ? "" : "sudo -n ";
-      client.exec(sudo + command, (error, channel) => (error ? reject(error) : resolve(channel)));
-    });
+    const sudo = connection.user === "root" ? "" : "sudo -n ";
+    const opened = promisify<string, ClientChannel>(client.exec.bind(client))(sudo + command);
     try {
       const channel = await limitTime(opened, 3 * this.timeoutSeconds);
       // A lost connection is reported when the channel closes.
@@ -115,7 +119,7 @@ export class SshPool {
     return { outputs, errors: errors.sort() };
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.isClosed = true;
     for (const socket of this.sockets) socket.destroy();
   }
@@ -129,6 +133,9 @@ export class SshPool {
       if (this.clients.get(key) === client) this.clients.delete(key);
     };
     void client.then((ready) => ready.on("close", forget).on("error", forget), forget);
+    void Promise.allSettled([client]).then(([{ status }]) =>
+      this.jumpHosts.record(connection.host, status === "fulfilled"),
+    );
     this.clients.set(key, client);
     return client;
   }
@@ -181,15 +188,15 @@ export class SshPool {
     return socket;
   }
 
-  private getJumpClient(usual: RecordedSshConnection): Promise<Client> {
-    const others = this.servers.filter(
-      ({ role, connection }) => role === "load-balancer" && !connection.proxy && connection.host !== usual.host,
+  private async getJumpClient(usual: RecordedSshConnection): Promise<Client> {
+    const errors: Error[] = [];
+    const client = await this.jumpHosts.find(usual.host, (host) =>
+      this.getClient(host === usual.host ? usual : this.standIns.get(host)!).catch(
+        (error: unknown) => void errors.push(error as Error),
+      ),
     );
-    return this.getClient(usual).catch((error: unknown) =>
-      Promise.any(others.map(({ connection }) => this.getClient(connection))).catch(() => {
-        throw new Error(`no jump host is reachable: ${(error as Error).message}`);
-      }),
-    );
+    if (!client) throw new Error(`no jump host is reachable: ${errors[0]!.message}`);
+    return client;
   }
 }
 

@@ -1,4 +1,5 @@
 import { Argument } from "commander";
+import { errorMessage, formatUtc } from "../../core/base/format.ts";
 import {
   fetchSnapshotsJson,
   selectLatestBackups,
@@ -6,7 +7,6 @@ import {
   findBackupById,
   getBackupStoreName,
   formatBackupTable,
-  formatUtc,
 } from "./list.ts";
 import {
   parseLogChains,
@@ -18,7 +18,7 @@ import { scopeNodesToDatabase, runBackupCommand, type BackupNodes, requireNodeWi
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { formatBackupsJson } from "../shared/jsonOutput.ts";
 import { addStackOptions, jsonOption, type StackSelection } from "../shared/options.ts";
-import { errorMessage, printAndReturnExitCode } from "../runCommand.ts";
+import { printAndReturnExitCode } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { withBackupServers } from "./withBackupServers.ts";
 

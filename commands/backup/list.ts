@@ -1,4 +1,4 @@
-import { formatColumns } from "../../core/base/format.ts";
+import { formatColumns, formatUtc } from "../../core/base/format.ts";
 import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
 import { type BackupNodes } from "./nodes.ts";
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy.ts";
@@ -90,8 +90,6 @@ export function parseResticSnapshots(json: string): ResticSnapshot[] {
  * up in terminal output and shell commands.
  */
 const sanitizeSnapshotMetadata = (text: string): string => text.replaceAll(/[^\w.-]/g, "_");
-
-export const formatUtc = (time: Date): string => `${time.toISOString().slice(0, 19).replace("T", " ")} UTC`;
 
 /** Returns the store that a backup belongs to, or undefined for a database backup. */
 export const getBackupStoreName = ({ engine }: BackupSnapshot): string | undefined =>

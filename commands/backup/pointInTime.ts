@@ -1,5 +1,6 @@
+import { formatUtc } from "../../core/base/format.ts";
 import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
-import { type ResticSnapshot, fetchSnapshotsJson, parseResticSnapshots, formatUtc } from "./list.ts";
+import { type ResticSnapshot, fetchSnapshotsJson, parseResticSnapshots } from "./list.ts";
 import { runBackupCommand, type BackupNodes, chooseScratchNode, describeBackupFailure } from "./nodes.ts";
 import { createRecoveryGap, describeRecoveryGap, type RecoveryGap } from "./recoveryGaps.ts";
 

@@ -1,3 +1,5 @@
+import { formatUtc } from "../../core/base/format.ts";
+
 /** A period that point-in-time recovery cannot reach, in RFC 3339 format. Its two ends are recoverable. */
 export interface RecoveryGap {
   from: string;
@@ -26,6 +28,5 @@ export function parseRecoveryGaps(reports: readonly ReadonlyMap<string, string>[
 }
 
 export function describeRecoveryGap({ from, until }: RecoveryGap): string {
-  const format = (time: string): string => `${time.slice(0, 19).replace("T", " ")} UTC`;
-  return until === null ? `since ${format(from)}` : `from ${format(from)} to ${format(until)}`;
+  return until === null ? `since ${formatUtc(from)}` : `from ${formatUtc(from)} to ${formatUtc(until)}`;
 }

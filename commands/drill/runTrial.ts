@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { PowerControl } from "./faults/cloud.ts";
 import {
   datacenterOf,
@@ -172,7 +173,9 @@ async function injectAndRevertFault(
   signal?.throwIfAborted();
   const revert: RevertFault = await fault.inject(context, hold);
   try {
-    await sleepUnlessAborted(hold + 2.5, signal);
+    await sleep((hold + 2.5) * 1000, undefined, { signal });
+  } catch (cause) {
+    throw new Error("The drill was interrupted. The fault was reverted.", { cause });
   } finally {
     log("Reverting the fault");
     await revert();
@@ -196,7 +199,7 @@ async function waitForRecovery(
   await watch.restartMonitorIfStopped(active, seconds);
   const last = await waitUntilHealthy(fleet, vips);
   // Keep measuring after recovery: a second failover or a stale ARP/NDP entry takes a few seconds to affect requests.
-  await sleepUnlessAborted(OBSERVE_AFTER_RECOVERY_SECONDS);
+  await sleep(OBSERVE_AFTER_RECOVERY_SECONDS * 1000);
   return last.problems.length > 0 ? last : checkClusterHealth(fleet, vips);
 }
 
@@ -223,16 +226,4 @@ function choosePingSource(fleet: Fleet, affected: readonly string[], writeSource
 function listRecentErrors(traffic: Traffic): string[] {
   const failed = traffic.attempts.slice(-200).filter(({ ok }) => !ok);
   return [...new Set(failed.map(({ url, error }) => `${url}: ${error ?? "failed"}`))];
-}
-
-function sleepUnlessAborted(seconds: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(resolve, seconds * 1000);
-    const stop = (): void => {
-      clearTimeout(timer);
-      reject(new Error("The drill was interrupted. The fault was reverted."));
-    };
-    if (signal?.aborted) stop();
-    else signal?.addEventListener("abort", stop);
-  });
 }

@@ -7,10 +7,10 @@ import {
   silenceInterruptMessage,
 } from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
+import { errorMessage } from "../../core/base/format.ts";
 import { type ExportSelection, planExport, writeDumpToFile, writeDumpToStream } from "./exportDump.ts";
 import { openDeployedStack } from "../shared/deployedStack.ts";
 import { addStackOptions, parseSqlName, type StackSelection } from "../shared/options.ts";
-import { errorMessage } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 
 export const subcommand: Subcommand<StackSelection & ExportSelection> = {

@@ -5,9 +5,10 @@ import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
+import { formatUtc } from "../../core/base/format.ts";
 import { quoteForShell } from "../../core/base/shell.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
-import { findBackupById, formatUtc, getBackupStoreName, listBackups } from "../backup/list.ts";
+import { findBackupById, getBackupStoreName, listBackups } from "../backup/list.ts";
 import { type BackupServer, chooseScratchNode, hasBackups, requireNodeWithRole } from "../backup/nodes.ts";
 import { findDatabaseServers } from "../sql/databaseAccess.ts";
 

@@ -1,5 +1,5 @@
 import { dirname, relative } from "node:path";
-import { Argument, InvalidArgumentError, Option } from "commander";
+import { Argument, Option } from "commander";
 import { findProjectFolder } from "../../clients/project.ts";
 import { buildPulumiEnvironment } from "../../clients/pulumi/stack.ts";
 import { readProjectFile } from "../../core/config/readStackFile.ts";
@@ -19,7 +19,7 @@ import {
   STATUS_COLUMNS,
   VERIFY_COLUMNS,
 } from "./formatFleetRows.ts";
-import { jsonOption, yesOption } from "../shared/options.ts";
+import { createWholeNumberParser, jsonOption, yesOption } from "../shared/options.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 
 export interface FleetCommandOptions {
@@ -46,7 +46,12 @@ export const subcommand: Subcommand<FleetCommandOptions> = {
       .addArgument(new Argument("<action>", "what to do").choices(["status", "verify", "preview", "up", "patch"]))
       .argument("[stacks...]", "stack names, or quoted patterns such as 'shop-*' (default: every stack file)")
       .option("--exclude <stacks...>", "leave out these stacks")
-      .option("--parallel <number>", "how many stacks to work on at once, and the size of a wave", parseCount, 4)
+      .option(
+        "--parallel <number>",
+        "how many stacks to work on at once, and the size of a wave",
+        createWholeNumberParser(1),
+        4,
+      )
       .option("--canary <stack>", "with `up` or `patch`: the stack to change first (default: the first with changes)")
       .option("--dry-run", "with `up` or `patch`: show the preview and exit")
       // With `always`, a resumed rollout could not tell which stacks are finished.
@@ -154,9 +159,4 @@ function printRows<Outcome>(
 
 function formatLogFolder([first]: FleetRow[]): string {
   return `Full output: ${relative(".", dirname(first!.log))}`;
-}
-
-function parseCount(value: string): number {
-  if (!/^[1-9]\d*$/.test(value)) throw new InvalidArgumentError("Expected a whole number, 1 or higher.");
-  return Number(value);
 }

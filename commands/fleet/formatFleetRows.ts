@@ -46,7 +46,7 @@ export function formatFleetRows<Outcome>(rows: readonly FleetRow<Outcome>[], col
   const stacksByDetails = new Map<string, string[]>();
   for (const { stack, details } of rows) {
     const text = details.join("\n").replace(/^(?=.)/gm, "  ");
-    if (text !== "") stacksByDetails.set(text, [...(stacksByDetails.get(text) ?? []), stack]);
+    if (text !== "") stacksByDetails.getOrInsert(text, []).push(stack);
   }
   const table = formatColumns([
     ["STACK", ...Object.keys(columns)],

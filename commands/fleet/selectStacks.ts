@@ -1,3 +1,5 @@
+import { matchesGlob } from "node:path";
+
 /**
  * Selects stacks by name, with `*` as a wildcard, in the order of the patterns.
  *
@@ -11,8 +13,7 @@ export function selectStacks(
   if (all.length === 0)
     throw new Error("This project has no stack files. Create one with: ha-cluster init --stack NAME");
   const match = (pattern: string): string[] => {
-    const expression = new RegExp(`^${pattern.replace(/[^\w*]/g, "\\$&").replaceAll("*", ".*")}$`);
-    const names = all.filter((name) => expression.test(name));
+    const names = all.filter((name) => matchesGlob(name, pattern));
     if (names.length === 0) throw new Error(`No stack matches "${pattern}". Choose from: ${all.join(", ")}`);
     return names;
   };

@@ -32,9 +32,8 @@ export const subcommand: Subcommand<StackSelection & { limit: number; json?: boo
     const { name } = stack.options;
     const { sshServers = [] } = await readDeployedCluster(stack);
     if (sshServers.length === 0) throw new Error(notDeployedMessage(name));
-    const pool = new SshPool(sshServers);
+    using pool = new SshPool(sshServers);
     const { outputs, errors } = await awaitUnlessInterrupted(pool.runOnAll(READ_HISTORY_COMMAND));
-    pool.close();
     const operations = mergeHistory(outputs).slice(-options.limit);
     console.log(
       options.json

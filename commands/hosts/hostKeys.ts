@@ -27,7 +27,7 @@ export async function scanHostKeys({ plan, deployed, keys }: DedicatedStack, onl
   const change = computeClusterChange(plan, deployed);
   const scan = async (areBalancers: boolean, hostKeys: typeof plan.hostKeys): Promise<ScannedHost[]> => {
     const hosts = listHostLogins({ ...plan, hostKeys }, change, keys);
-    const pool = new SshPool(hosts);
+    using pool = new SshPool(hosts);
     const scans = hosts
       .filter(({ id, role }) => (role === "load-balancer") === areBalancers && id === (only ?? id))
       .map(async ({ id, name, connection }) => ({
@@ -40,7 +40,7 @@ export async function scanHostKeys({ plan, deployed, keys }: DedicatedStack, onl
               : { error: (error as Error).message },
         )),
       }));
-    return keepProcessAlive(Promise.all(scans)).finally(() => pool.close());
+    return await keepProcessAlive(Promise.all(scans));
   };
   const balancers = await scan(true, plan.hostKeys);
   return [...balancers, ...(await scan(false, { ...plan.hostKeys, ...collectFingerprints(balancers) }))];

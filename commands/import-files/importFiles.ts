@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
-import { createHash } from "node:crypto";
-import { once } from "node:events";
+import { hash } from "node:crypto";
+import { addAbortListener, once } from "node:events";
 import { posix } from "node:path";
 import { createInterface } from "node:readline";
 import { exec } from "../../clients/process/exec.ts";
@@ -42,7 +42,7 @@ export async function importFiles(
   const { name, run } = await connectToMount(target);
   const destination = quoteForShell(`${SHARED_MOUNT_POINT}/${folder}`);
   // Incomplete files stay outside all shared folders, but on their file system, so that a rename publishes them.
-  const id = createHash("sha256").update(`${source}\0${folder}`).digest("hex").slice(0, 12);
+  const id = hash("sha256", `${source}\0${folder}`).slice(0, 12);
   const staging = `${SHARED_MOUNT_POINT}/.ha-cluster-import-${id}`;
   const receiver = runAsApplication(`cd ${destination} && exec nice rsync "$@"`);
   const rsync = async (options: string[], onLine?: (line: string) => void): Promise<RsyncResult> => {
@@ -176,8 +176,7 @@ export async function runRsync(
 ): Promise<RsyncResult> {
   signal.throwIfAborted();
   const child = spawn("rsync", ["--stats", "--no-human-readable", ...args], { stdio: ["ignore", "pipe", "pipe"] });
-  const stop = () => child.kill();
-  signal.addEventListener("abort", stop);
+  using _listener = addAbortListener(signal, () => child.kill());
   let errors = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(0, MAX_ERROR_LENGTH)));
   const statistics = new Map<string, number>();
@@ -187,7 +186,6 @@ export async function runRsync(
     else onLine?.(line);
   });
   const [code] = (await once(child, "close")) as [number | null];
-  signal.removeEventListener("abort", stop);
   signal.throwIfAborted();
   return {
     code,

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { isMap, isScalar, parse, parseDocument, stringify, type YAMLMap } from "yaml";
+import { errorMessage } from "../../core/base/format.ts";
 import { listProjectDefaults, type ProjectFile } from "../../core/config/projectDefaults.ts";
 import { readProjectFile, readStackFile } from "../../core/config/readStackFile.ts";
 import { getStackFilePath } from "../../core/config/stackFiles.ts";
@@ -10,7 +11,6 @@ import { PACKAGE_ROOT } from "../../clients/project.ts";
 import { findPassphraseVariable, getPassphrasePath } from "../../clients/pulumi/passphrase.ts";
 import { Stack } from "../../clients/pulumi/stack.ts";
 import type { Protection } from "./chooseProtection.ts";
-import { errorMessage } from "../runCommand.ts";
 import type { OwnConfigStack } from "./adopt/generateOwnConfigStack.ts";
 
 const ROOT_SECRET_KEY = "ha-cluster:rootSecret";

@@ -7,6 +7,7 @@ import { CloudSession, resolveCloudAccess } from "../../clients/openstack/sessio
 import { detectDebianRelease } from "../../core/base/detectDebianRelease.ts";
 import { EncryptedSecret } from "../../core/base/encrypted.ts";
 import { sortUnique } from "../../core/base/collections.ts";
+import { errorMessage } from "../../core/base/format.ts";
 import { PULUMI_CONFIG_PREFIX } from "../../core/config/engineValues.ts";
 import { formatIp, formatNetwork, nthIp, nthSubnet, parseNetwork } from "../../core/config/ip.ts";
 import { formatProblem, formatProblems } from "../../core/config/problems.ts";
@@ -15,7 +16,6 @@ import { validateAndPlan } from "../../core/plan/load.ts";
 import { listServers, type Plan } from "../../core/plan/plan.ts";
 import { compareWithQuotas } from "../../program/checks/quota.ts";
 import { checkVolumeQuotas } from "../../program/checks/volumes.ts";
-import { errorMessage } from "../runCommand.ts";
 import { UsageError } from "../subcommand.ts";
 
 /** The options of `ha-cluster init --cloud`. */

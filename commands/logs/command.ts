@@ -11,7 +11,7 @@ import {
 import { type AccessLogOptions, printAccessLogs, selectLoggingBalancers } from "./accessLogs.ts";
 import { printSlowQueries } from "./printSlowQueries.ts";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
-import { addStackOptions } from "../shared/options.ts";
+import { addStackOptions, createWholeNumberParser } from "../shared/options.ts";
 import { readSelectedAppServers } from "../shared/appServers.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { silenceInterruptMessage } from "../../clients/process/interruption.ts";
@@ -36,7 +36,7 @@ With --requests, show the load balancers' access log instead. With --slow-querie
       .option(
         "-n, --lines <number>",
         `how many lines to show per server (default: the last ${DEFAULT_LOG_LINES.once}; ${DEFAULT_LOG_LINES.follow} with --follow; all with --since)`,
-        parseLineCount,
+        createWholeNumberParser(0),
       )
       .addOption(
         new Option(
@@ -112,9 +112,4 @@ function parseStatuses(value: string, earlier: string[] = []): string[] {
   if (!statuses.every((status) => /^[1-9][\dx]{2}$/.test(status)))
     throw new InvalidArgumentError("Expected statuses such as 404, 5xx or 401,403.");
   return [...earlier, ...statuses];
-}
-
-function parseLineCount(value: string): number {
-  if (!/^\d+$/.test(value)) throw new InvalidArgumentError("Expected a whole number, 0 or higher.");
-  return Number(value);
 }

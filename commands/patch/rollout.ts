@@ -1,6 +1,6 @@
 import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
 import type { ExecResult } from "../../clients/process/exec.ts";
-import { until } from "../../clients/process/poll.ts";
+import { pollFor, until } from "../../clients/process/poll.ts";
 import type { Role } from "../../core/plan/servers.ts";
 import { needsPatching, type RebootPolicy } from "./facts.ts";
 import { nextServerToPatch } from "./order.ts";
@@ -166,14 +166,10 @@ async function patchServer(
 /**
  * Polls until the cluster is healthy, because health checks and peers take a few seconds to notice a server's return.
  */
-async function waitForHealthyCluster(
+function waitForHealthyCluster(
   actions: PatchActions,
   { clusterHealthy }: PatchTimeouts,
 ): Promise<ClusterHealthDuringPatch> {
-  const deadline = Date.now() + clusterHealthy * 1000;
-  for (;;) {
-    const health = await actions.queryClusterHealth();
-    if (health.problems.length === 0 || Date.now() >= deadline) return health;
-    await new Promise((resolve) => setTimeout(resolve, 500));
-  }
+  const isHealthy = ({ problems }: ClusterHealthDuringPatch) => problems.length === 0;
+  return pollFor(actions.queryClusterHealth, isHealthy, clusterHealthy, 500);
 }

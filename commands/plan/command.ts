@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { parseDocument, stringify } from "yaml";
+import { errorMessage } from "../../core/base/format.ts";
 import { computeClusterChange } from "../../core/diff/change.ts";
 import { isNewCluster, checkSshExposure } from "../../core/diff/checks/access.ts";
 import { type Deployed } from "../../core/state/deployed.ts";
@@ -39,7 +40,7 @@ import { planTenants } from "../../core/plan/tenants.ts";
 import { readReleases } from "../../clients/releases/readReleases.ts";
 import { describeReleaseChanges, addReleasePathsToPlan } from "../../core/tiers/app/release.ts";
 import { jsonOption, stackOption } from "../shared/options.ts";
-import { errorMessage, printAndReturnExitCode } from "../runCommand.ts";
+import { printAndReturnExitCode } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 
 interface PlanOptions {

@@ -257,13 +257,10 @@ function checkLostVrrpPackets(inspections: readonly HostInspection[], sent: read
   );
   const lostFromHosts = testable.filter((packet) => !packet.vip && !arrived(packet));
   const brokenPaths = new Set(lostFromHosts.map((packet) => getNetworkPathKey(packet)));
-  const byVip = new Map<string, VrrpTestPacket[]>();
-  for (const packet of testable.filter(
+  const lostFromVips = testable.filter(
     (each) => each.vip && !arrived(each) && !brokenPaths.has(getNetworkPathKey(each)),
-  )) {
-    const key = `${packet.from.name} ${packet.source}`;
-    byVip.set(key, [...(byVip.get(key) ?? []), packet]);
-  }
+  );
+  const byVip = Map.groupBy(lostFromVips, ({ from, source }) => `${from.name} ${source}`);
   return [
     ...lostFromHosts.map(({ from, to, source, target, path }) => ({
       level: "problem" as const,

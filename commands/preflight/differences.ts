@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { errorMessage } from "../../core/base/format.ts";
 import type { Secrets } from "../../core/config/spec.ts";
 import { readScript } from "../../core/push/readNodeFiles.ts";
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
@@ -49,7 +50,7 @@ export async function diffHostFiles(
     const text = await collectFileDiffs(runScript, comparable, [...withSecrets, ...paths], keepsPermissions);
     return { host, text: maskPassword(text, secrets.vrrpPassword) };
   } catch (error) {
-    return { host, text: "", unreachable: error instanceof Error ? error.message : String(error) };
+    return { host, text: "", unreachable: errorMessage(error) };
   }
 }
 

@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
+import { once } from "node:events";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { hostname, userInfo } from "node:os";
@@ -70,7 +71,7 @@ export function inspectLocalProcesses(platform = process.platform): LocalProcess
     host: hostname(),
     user: userInfo().username,
     // Only Linux has the mutex of acquireRecoveryLock, which makes it safe to remove a stale lock without --unlock.
-    areAllProcessesVisible: platform === "linux" && readPidNamespace() === ROOT_PID_NAMESPACE,
+    areAllProcessesVisible: platform === "linux" && readlinkSync("/proc/self/ns/pid") === ROOT_PID_NAMESPACE,
     engines: platform === "linux" ? listEnginesFromProc() : listEnginesFromPs(),
   };
 }
@@ -89,11 +90,14 @@ function listEnginesFromPs(): LocalProcesses["engines"] {
 
 function listEnginesFromProc(): LocalProcesses["engines"] {
   const boot = Number(/^btime (\d+)$/m.exec(readProcFile("/proc/stat"))?.[1]);
-  return listProcessIds().flatMap((pid) => {
-    if (readProcFile(`/proc/${pid}/comm`).trim() !== "pulumi") return [];
-    const [, numbers = String(pid)] = /^NSpid:\s*(.+)$/m.exec(readProcFile(`/proc/${pid}/status`)) ?? [];
-    return [{ numbers: numbers.split(/\s+/).map(Number), startedAt: boot + readProcessStartSecondsSinceBoot(pid) }];
-  });
+  return readdirSync("/proc")
+    .map(Number)
+    .filter(Number.isInteger)
+    .flatMap((pid) => {
+      if (readProcFile(`/proc/${pid}/comm`).trim() !== "pulumi") return [];
+      const [, numbers = String(pid)] = /^NSpid:\s*(.+)$/m.exec(readProcFile(`/proc/${pid}/status`)) ?? [];
+      return [{ numbers: numbers.split(/\s+/).map(Number), startedAt: boot + readProcessStartSecondsSinceBoot(pid) }];
+    });
 }
 
 /**
@@ -103,22 +107,6 @@ function listEnginesFromProc(): LocalProcesses["engines"] {
 function readProcessStartSecondsSinceBoot(pid: number): number {
   const stat = readProcFile(`/proc/${pid}/stat`);
   return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[22 - 3]) / 100;
-}
-
-function listProcessIds(): number[] {
-  try {
-    return readdirSync("/proc").map(Number).filter(Number.isInteger);
-  } catch {
-    return [];
-  }
-}
-
-function readPidNamespace(): string {
-  try {
-    return readlinkSync("/proc/self/ns/pid");
-  } catch {
-    return "";
-  }
 }
 
 /** Reads a file in /proc. Returns an empty string if the process has exited. */
@@ -152,22 +140,15 @@ export function describeStackLock(
  * The mutex is a Linux abstract socket, which is released however the process ends. Other systems need none: they
  * have no /proc to detect a stale lock with, so a lock is only removed there with --unlock.
  *
- * @returns a function that releases the mutex
  * @throws if another recovery of the stack is running on this machine
  */
-export function acquireRecoveryLock({ options, env }: Stack): Promise<() => void> {
+export async function acquireRecoveryLock({ options, env }: Stack): Promise<Disposable> {
   const stackKey = `${env["PULUMI_BACKEND_URL"] ?? ""} ${options.name}`;
-  const path = `\0ha-cluster-recover-${createHash("sha256").update(stackKey).digest("hex")}`;
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.unref();
-    server.once("error", ({ code }: NodeJS.ErrnoException) => {
-      if (code === "EADDRINUSE")
-        reject(
-          new Error(`Another \`ha-cluster recover\` is running for stack ${options.name}. Wait for it to finish.`),
-        );
-      else resolve(() => undefined);
-    });
-    server.listen(path, () => resolve(() => server.close()));
+  const path = `\0ha-cluster-recover-${hash("sha256", stackKey)}`;
+  const server = createServer().unref().listen(path);
+  await once(server, "listening").catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code === "EADDRINUSE")
+      throw new Error(`Another \`ha-cluster recover\` is running for stack ${options.name}. Wait for it to finish.`);
   });
+  return { [Symbol.dispose]: () => void server.close() };
 }

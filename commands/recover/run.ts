@@ -56,15 +56,7 @@ export interface RecoveryResult {
  * @throws if the stack is in use, or if the state belongs to a different cloud
  */
 export async function recoverStackState(stack: Stack, options: RecoverOptions): Promise<RecoveryResult> {
-  const releaseLock = await acquireRecoveryLock(stack);
-  try {
-    return await recoverStateExclusively(stack, options);
-  } finally {
-    releaseLock();
-  }
-}
-
-async function recoverStateExclusively(stack: Stack, options: RecoverOptions): Promise<RecoveryResult> {
+  using _lock = await acquireRecoveryLock(stack);
   const { log } = options;
   let initial = await exportState(stack).catch(async (error: unknown) => {
     if (await removeEmptyAttributesFiles(stack, error, log)) return exportState(stack);

@@ -1,4 +1,5 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
+import { mapValues } from "../../core/base/collections.ts";
 import { INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata.ts";
 import {
   unwrapSecrets,
@@ -83,10 +84,7 @@ function deriveOutputsFromInputs({ type, inputs = {} }: StateResource): Record<s
   const known = removePulumiDefaultsKeys(inputs) as Record<string, unknown>;
   const { userData } = known;
   if (type !== INSTANCE_TYPE || userData === undefined) return known;
-  const hash = createHash("sha1")
-    .update(String(unwrapSecrets(userData)))
-    .digest("hex");
-  return { ...known, userData: wrapSecret(hash) };
+  return { ...known, userData: wrapSecret(hash("sha1", String(unwrapSecrets(userData)))) };
 }
 
 /**
@@ -104,21 +102,13 @@ function withReplacedIds(resource: StateResource, newIds: ReadonlyMap<string, st
 }
 
 function replaceIdsDeep(value: unknown, newIds: ReadonlyMap<string, string>): unknown {
-  if (typeof value === "string") return newIds.get(value) ?? value;
-  if (Array.isArray(value)) return value.map((each) => replaceIdsDeep(each, newIds));
-  if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, replaceIdsDeep(each, newIds)]));
+  const replace = (_: string, each: unknown): unknown => newIds.get(each as string) ?? each;
+  return JSON.parse(JSON.stringify(value, replace));
 }
 
 /** Removes the `__defaults` keys, in which Pulumi records the inputs that it filled in. */
 function removePulumiDefaultsKeys(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(removePulumiDefaultsKeys);
-  if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(
-    Object.entries(value).flatMap(([key, each]) =>
-      key === "__defaults" ? [] : [[key, removePulumiDefaultsKeys(each)]],
-    ),
-  );
+  return JSON.parse(JSON.stringify(value, (key, each: unknown) => (key === "__defaults" ? undefined : each)));
 }
 
 /** Drops dependencies on resources that are not in the state, which Pulumi would reject. `pulumi up` restores them. */
@@ -129,9 +119,7 @@ function withoutDanglingDependencies(resource: StateResource, known: ReadonlySet
     ...resource,
     ...(dependencies && { dependencies: keepKnown(dependencies) }),
     ...(propertyDependencies && {
-      propertyDependencies: Object.fromEntries(
-        Object.entries(propertyDependencies).map(([key, urns]) => [key, keepKnown(urns)]),
-      ),
+      propertyDependencies: mapValues(propertyDependencies, keepKnown),
     }),
   };
 }

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { interruptSignal } from "../../clients/process/interruption.ts";
 import type { CloudSession } from "../../clients/openstack/session.ts";
+import { pollFor } from "../../clients/process/poll.ts";
 import { type CloudInventory, readInventory, type ListedNovaServer } from "./inventory.ts";
 import type { ExportedDeployment } from "../../core/state/resources.ts";
 
@@ -74,15 +75,11 @@ export async function waitForPendingVolumes(
       .filter(({ status }) => BUSY_VOLUME_STATUSES.includes(status))
       .map(({ name, status }) => `${name} is ${status}`);
   };
-  for (const deadline = Date.now() + NOVA_TIMEOUT_MS; ;) {
-    const busy = await listBusyVolumes();
-    if (busy.length === 0) return;
-    if (Date.now() > deadline)
-      throw new Error(
-        `A volume operation is stuck: ${busy.join(", ")}. Contact your cloud provider, then rerun this command.`,
-      );
-    await sleep(1000);
-  }
+  const busy = await pollFor(listBusyVolumes, ({ length }) => length === 0, NOVA_TIMEOUT_MS / 1000);
+  if (busy.length > 0)
+    throw new Error(
+      `A volume operation is stuck: ${busy.join(", ")}. Contact your cloud provider, then rerun this command.`,
+    );
 }
 
 /** Waits for Nova to finish building the servers that an interrupted run created. Throws on timeout. */

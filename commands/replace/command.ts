@@ -1,3 +1,4 @@
+import { errorMessage } from "../../core/base/format.ts";
 import { formatVerifyTable } from "../verify/report.ts";
 import { createServerDrainActions, syncDrainedServersAfterReplace } from "../server/drain.ts";
 import {
@@ -12,7 +13,7 @@ import { type DeployedMachine, openSshToDeployedServers, type DeployedCluster } 
 import { runVerification, type VerifyResult } from "../verify/verify.ts";
 import { CANCELLED_MESSAGE, confirm } from "../shared/confirm.ts";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../shared/options.ts";
-import { errorMessage, printAndReturnExitCode } from "../runCommand.ts";
+import { printAndReturnExitCode } from "../runCommand.ts";
 import type { Subcommand } from "../subcommand.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
 import { confirmReinstalledHost } from "./confirmReinstalledHost.ts";

@@ -1,3 +1,4 @@
+import { errorMessage } from "../../core/base/format.ts";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
 import { readDeploymentAuthor } from "../../clients/git.ts";
 import type { ExecOptions } from "../../clients/process/exec.ts";
@@ -280,7 +281,7 @@ export async function recreateServer(
       : wasDecommissioned
         ? `${target.name} was decommissioned. If the old server still exists, run ha-cluster verify --repair to put it back into service. If it was deleted, run pulumi up to create it`
         : "Run ha-cluster verify to see the current state. If the server was deleted, run pulumi up to create it";
-    throw new Error(`${error instanceof Error ? error.message : String(error)}\n${hint}`);
+    throw new Error(`${errorMessage(error)}\n${hint}`);
   }
 }
 

@@ -1,4 +1,5 @@
-import { type BackupSnapshot, getBackupStoreName, formatUtc } from "../backup/list.ts";
+import { errorMessage, formatUtc } from "../../core/base/format.ts";
+import { type BackupSnapshot, getBackupStoreName } from "../backup/list.ts";
 import { parseRecoveryTime, RestoreSelectionError, selectRestoreSource } from "./selectRestoreSource.ts";
 import { scopeNodesToDatabase, runBackupCommand, requireNodeWithRole } from "../backup/nodes.ts";
 import { STORAGE_BACKUP_NAME } from "../../core/tiers/backup/proxy.ts";
@@ -9,7 +10,7 @@ import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/i
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
 import { CANCELLED_MESSAGE, confirm } from "../shared/confirm.ts";
 import { addStackOptions, type StackSelection, yesOption } from "../shared/options.ts";
-import { errorMessage, printAndReturnExitCode } from "../runCommand.ts";
+import { printAndReturnExitCode } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { type BackupServers, withBackupServers } from "../backup/withBackupServers.ts";
 

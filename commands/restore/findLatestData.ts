@@ -1,8 +1,7 @@
-import { formatColumns } from "../../core/base/format.ts";
+import { formatColumns, formatUtc } from "../../core/base/format.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
 import {
   type BackupSnapshot,
-  formatUtc,
   getBackupStoreName,
   isCreatedByRestore,
   parseBackups,

@@ -1,4 +1,5 @@
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
+import { formatIsoSecond } from "../../core/base/format.ts";
 import type { BackupSnapshot } from "../backup/list.ts";
 import {
   BackupCommandError,
@@ -232,4 +233,4 @@ const formatSourceArguments = ({ id, replay }: PhysicalRestoreSource): string =>
 
 /** Never says `--at latest`, because the failed restore may itself have extended the log. */
 const formatRestoreCommand = ({ id, replay }: PhysicalRestoreSource): string =>
-  `ha-cluster restore --from ${id}${replay ? ` --at ${new Date(getRecoveryTime(replay.chain, replay.time) * 1000).toISOString().slice(0, 19)}Z` : ""} --all-databases`;
+  `ha-cluster restore --from ${id}${replay ? ` --at ${formatIsoSecond(getRecoveryTime(replay.chain, replay.time) * 1000)}` : ""} --all-databases`;

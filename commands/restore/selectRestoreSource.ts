@@ -1,10 +1,10 @@
 import { sortUnique } from "../../core/base/collections.ts";
+import { formatUtc } from "../../core/base/format.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
 import {
   type BackupSnapshot,
   fetchSnapshotsJson,
   findBackupById,
-  formatUtc,
   getBackupStoreName,
   listBackups,
   parseBackups,
@@ -124,15 +124,18 @@ const TIMESTAMP = /^(.+?)(?:T| +)(\d?\d:\d\d:\d\d)(?:[.,](\d+))? *(Z|UTC|GMT|([+
 export function parseRecoveryTime(input: string, log: (text: string) => void, now = new Date()): number {
   const [, date = "", time = "", fraction, zone, hours = "+00", minutes = "00"] = TIMESTAMP.exec(input.trim()) ?? [];
   const local = `${toIsoDate(date, now)}T${time.padStart(8, "0")}`;
-  const timestamp = Date.parse(`${local}${hours}:${minutes}`);
-  // Date.parse accepts February 30 and rolls it over into March.
-  if (Number.isNaN(timestamp) || !new Date(`${local}Z`).toISOString().startsWith(local))
+  let instant: Temporal.Instant;
+  try {
+    instant = Temporal.Instant.from(`${local}${hours}:${minutes}`);
+  } catch (cause) {
     throw new Error(
       `Invalid --at ${input}: expected a date and time, in UTC or with a numeric offset, such as '2026-12-27 14:05:00 UTC' or 2026-12-27T15:05:00+01:00`,
+      { cause },
     );
+  }
   if (zone === undefined) log(`--at has no time zone, so it is read as ${local.replace("T", " ")} UTC.`);
   if (Number(fraction) > 0) log("--at is rounded down to a whole second.");
-  return timestamp / 1000;
+  return instant.epochMilliseconds / 1000;
 }
 
 /** Converts the dates of the binary log (`#270102`) and journalctl (`Sat 2027-01-02`, or `Jan 02` of the past year). */

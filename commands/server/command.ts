@@ -1,4 +1,5 @@
 import { Argument } from "commander";
+import { formatIsoSecond } from "../../core/base/format.ts";
 import { toShellWord } from "../../core/diff/author.ts";
 import { getOperatorName } from "../../clients/git.ts";
 import { interruptSignal, awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
@@ -75,7 +76,7 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   }
   interruptSignal.throwIfAborted();
   if (action === "ready") return (await returnToRotation(servers, seconds, actions)) ? 0 : 1;
-  const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: toShellWord(getOperatorName()) };
+  const author = { since: formatIsoSecond(), who: toShellWord(getOperatorName()) };
   const records = targets.map(({ server, machine }) => ({ server, machine, ...author }));
   return await withOperationLock(stack, deployed, ["server", "drain", ...servers], async () =>
     (await drainServers(records, { seconds, force }, actions)) ? 0 : 1,

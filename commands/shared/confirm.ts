@@ -1,3 +1,4 @@
+import { addAbortListener, once } from "node:events";
 import { createInterface } from "node:readline/promises";
 import { interruptSignal } from "../../clients/process/interruption.ts";
 
@@ -19,18 +20,11 @@ export async function ask(
   output: NodeJS.WritableStream = process.stdout,
 ): Promise<string> {
   interruptSignal.throwIfAborted();
-  const terminal = createInterface({ input, output });
+  using terminal = createInterface({ input, output });
   // While readline is active, the terminal delivers Ctrl-C as a character instead of a signal.
   terminal.on("SIGINT", () => process.kill(process.pid, "SIGINT"));
-  const close = (): void => terminal.close();
-  interruptSignal.addEventListener("abort", close);
-  const closed = new Promise<string>((resolve) => terminal.once("close", () => resolve("")));
-  try {
-    const answer = await Promise.race([terminal.question(question), closed]);
-    interruptSignal.throwIfAborted();
-    return answer.trim();
-  } finally {
-    interruptSignal.removeEventListener("abort", close);
-    terminal.close();
-  }
+  using _listener = addAbortListener(interruptSignal, () => terminal.close());
+  const answer = await Promise.race([terminal.question(question), once(terminal, "close").then(() => "")]);
+  interruptSignal.throwIfAborted();
+  return answer.trim();
 }

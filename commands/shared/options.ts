@@ -37,6 +37,15 @@ export function createMinimumNumberParser(minimum: number): (value: string) => n
   };
 }
 
+/** Returns a parser for an option that takes a whole number. */
+export function createWholeNumberParser(minimum: number, maximum = Infinity): (value: string) => number {
+  return (value) => {
+    if (/^\d+$/.test(value) && Number(value) >= minimum && Number(value) <= maximum) return Number(value);
+    const range = maximum === Infinity ? `, ${minimum} or higher` : ` from ${minimum} to ${maximum}`;
+    throw new InvalidArgumentError(`Expected a whole number${range}.`);
+  };
+}
+
 /** Parses the name of a database or of a database user. */
 export function parseSqlName(value: string): string {
   if (!/^\w+$/.test(value)) throw new InvalidArgumentError("Expected only letters, digits and underscores.");

@@ -1,10 +1,10 @@
-import { InvalidArgumentError, Option } from "commander";
+import { Option } from "commander";
 import { silenceInterruptMessage } from "../../clients/process/interruption.ts";
 import { SSH_FAILURE_EXIT_CODE } from "../../clients/ssh/sshClient.ts";
 import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users.ts";
 import { openDatabaseTunnel, openSqlClient, type SqlLogin } from "./databaseAccess.ts";
 import { openDeployedStack } from "../shared/deployedStack.ts";
-import { addStackOptions, parseSqlName, type StackSelection } from "../shared/options.ts";
+import { addStackOptions, createWholeNumberParser, parseSqlName, type StackSelection } from "../shared/options.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 
 interface SqlOptions extends StackSelection, SqlLogin {
@@ -25,7 +25,11 @@ With --tunnel, forward a port on 127.0.0.1 to the database instead, for a client
       .option("--user <name>", "log in as this user from `database.users`", parseSqlName)
       .addOption(new Option("--admin", "log in as the database's superuser").conflicts("user"))
       .addOption(new Option("--tunnel", "forward a port until Ctrl-C").conflicts(["database", "user", "admin"]))
-      .option("--port <number>", "the tunnel's port (default: the engine's usual port plus 10000)", parsePort),
+      .option(
+        "--port <number>",
+        "the tunnel's port (default: the engine's usual port plus 10000)",
+        createWholeNumberParser(1, 65_535),
+      ),
   exitCodes: {
     0: "the client succeeded; its other exit codes are passed on too",
     2: "invalid usage",
@@ -44,9 +48,3 @@ With --tunnel, forward a port on 127.0.0.1 to the database instead, for a client
       : openSqlClient(deployed, options, args);
   },
 };
-
-function parsePort(value: string): number {
-  if (!/^[1-9]\d*$/.test(value) || Number(value) > 65_535)
-    throw new InvalidArgumentError("Expected a number from 1 to 65535.");
-  return Number(value);
-}

@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
+import { errorMessage } from "../../core/base/format.ts";
 import { findMonitoring } from "../alerts/monitoringAccess.ts";
 import { readAlerts } from "../alerts/readAlerts.ts";
 import { renderStatusPage } from "./page/renderStatusPage.ts";
@@ -8,7 +9,6 @@ import { readMetricHistory } from "./readMetricHistory.ts";
 import { gatherStatus } from "./status.ts";
 import { formatStatus, listStatusSections } from "./formatStatus.ts";
 import { addStackOptions, jsonOption, type StackSelection } from "../shared/options.ts";
-import { errorMessage } from "../runCommand.ts";
 import type { Subcommand } from "../subcommand.ts";
 import { openDeployedStack } from "../shared/deployedStack.ts";
 

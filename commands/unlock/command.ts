@@ -27,25 +27,21 @@ A killed operation releases its lock by itself. For Pulumi's lock on the state, 
     const { name } = stack.options;
     const { sshServers = [] } = await readDeployedCluster(stack);
     if (sshServers.length === 0) throw new Error(notDeployedMessage(name));
-    const pool = new SshPool(sshServers);
+    using pool = new SshPool(sshServers);
     const runScript = async (action: string) => {
       const result = await awaitUnlessInterrupted(pool.runOnAll(`perl - ${action}`, LOCK_SCRIPT));
       if (result.outputs.size > 0) return result;
       throw new Error(`No server is reachable:\n${result.errors.join("\n")}\nRun: ha-cluster verify --stack ${name}`);
     };
-    try {
-      const holder = [...(await runScript("show")).outputs.values()].map(parseLockHolder).find(Boolean);
-      const deployments = (await runScript("show-deployment")).outputs.values();
-      const stopped = [...new Set([holder && describeLockHolder(holder), ...deployments])].filter(Boolean);
-      console.log(
-        stopped.length > 0 ? `This stops ${stopped.join(", and ")}.` : `No operation holds the lock on stack ${name}.`,
-      );
-      console.log("The next operation will not wait for servers that are still being changed.");
-      if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
-      for (const error of (await runScript("break")).errors) console.error(`Skipped ${error}`);
-      return printAndReturnExitCode(`Stack ${name} is unlocked. Check it with: ha-cluster verify --stack ${name}`, 0);
-    } finally {
-      pool.close();
-    }
+    const holder = [...(await runScript("show")).outputs.values()].map(parseLockHolder).find(Boolean);
+    const deployments = (await runScript("show-deployment")).outputs.values();
+    const stopped = [...new Set([holder && describeLockHolder(holder), ...deployments])].filter(Boolean);
+    console.log(
+      stopped.length > 0 ? `This stops ${stopped.join(", and ")}.` : `No operation holds the lock on stack ${name}.`,
+    );
+    console.log("The next operation will not wait for servers that are still being changed.");
+    if (!options.yes && !(await confirm())) return printAndReturnExitCode(CANCELLED_MESSAGE, 1);
+    for (const error of (await runScript("break")).errors) console.error(`Skipped ${error}`);
+    return printAndReturnExitCode(`Stack ${name} is unlocked. Check it with: ha-cluster verify --stack ${name}`, 0);
   },
 };

@@ -4,6 +4,7 @@ import type { Stack } from "../../clients/pulumi/stack.ts";
 import { type DeployedMachine, readDeployedCluster, openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { openCloudSessionForStack } from "../../clients/openstack/session.ts";
 import { Nova } from "../../clients/openstack/nova.ts";
+import { errorMessage } from "../../core/base/format.ts";
 
 /** A server and the IDs of the Neutron ports that it should have, in network interface order. */
 export interface ServerNeutronPorts {
@@ -112,8 +113,7 @@ export async function reattachPortsOfServers(stack: Stack, names: readonly strin
       if (machine.role === "database" || machine.role === "storage") break;
     }
   }
-  if (errors.length > 0)
-    throw new Error(errors.map((each) => (each instanceof Error ? each.message : String(each))).join("\n"));
+  if (errors.length > 0) throw new Error(errors.map(errorMessage).join("\n"));
 }
 
 function getServerPorts({ name, server, ports }: DeployedMachine): ServerNeutronPorts {

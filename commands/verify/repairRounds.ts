@@ -1,3 +1,5 @@
+import { pollFor } from "../../clients/process/poll.ts";
+import { errorMessage } from "../../core/base/format.ts";
 import { describeSkippedDatabases, describeRepairRefusal } from "./repair.ts";
 import { getVerifyExitCode } from "./report.ts";
 import type { VerifyResult } from "./verify.ts";
@@ -50,19 +52,16 @@ export async function repairUntilVerified(
     try {
       await repair(last.verifyResult);
     } catch (error) {
-      log(error instanceof Error ? error.message : String(error));
+      log(errorMessage(error));
       // Verify again, because a deployment step can fail after it has fixed the drift.
       return { last: await verify(), failed: true };
     }
-    last = await verifyUntilSettled(verify, settleSeconds);
+    last = await pollFor(
+      verify,
+      ({ verifyResult }) => getVerifyExitCode(verifyResult.findings) !== 1,
+      settleSeconds,
+      0,
+    );
   }
   return { last, failed: describeSkippedDatabases(last.verifyResult) !== undefined };
-}
-
-async function verifyUntilSettled(verify: RepairActions["verify"], seconds: number): Promise<TimedVerification> {
-  const deadline = Date.now() + seconds * 1000;
-  for (;;) {
-    const result = await verify();
-    if (getVerifyExitCode(result.verifyResult.findings) !== 1 || Date.now() >= deadline) return result;
-  }
 }

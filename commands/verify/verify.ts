@@ -1,4 +1,5 @@
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
+import { compareStrings } from "../../core/base/collections.ts";
 import { checkAcmeCertificates } from "./checks/acme.ts";
 import { interruptSignal } from "../../clients/process/interruption.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
@@ -302,10 +303,6 @@ export function evaluateObservations(
       compareStrings(a.where, b.where) ||
       compareStrings(a.what, b.what),
   );
-}
-
-function compareStrings(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 function getListUnlessError<T>(observations: T[] | Error | undefined): T[] | undefined {

@@ -56,15 +56,11 @@ async function tryReplaceHostKey({
   firstBootFingerprint,
   script,
 }: HostKeyReplacement): Promise<undefined> {
-  const pool = new SshPool([], KEEPALIVE_INTERVAL_MS);
+  using pool = new SshPool([], KEEPALIVE_INTERVAL_MS);
   const connection = { ...ssh, proxy: ssh.jump, firstBootFingerprint };
   const run = (step: "beside" | "alone", input: string): Promise<string> =>
     pool.run(connection, buildHostKeyScriptCommand(step, permanentKey.kind), input, bootTimeoutSeconds());
-  try {
-    if (!(await pool.hasFirstBootKey(connection))) return;
-    await run("beside", prependHostKeyToScript(permanentKey, script));
-    await run("alone", script);
-  } finally {
-    pool.close();
-  }
+  if (!(await pool.hasFirstBootKey(connection))) return;
+  await run("beside", prependHostKeyToScript(permanentKey, script));
+  await run("alone", script);
 }

@@ -18,3 +18,8 @@ export function sortUnique(values: readonly string[]): string[] {
 export function omitKeys<T extends object, Key extends keyof T>(value: T, ...keys: Key[]): Omit<T, Key> {
   return Object.fromEntries(Object.entries(value).filter(([key]) => !keys.includes(key as Key))) as Omit<T, Key>;
 }
+
+/** Orders strings as `sort()` does, whatever the locale. */
+export function compareStrings(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

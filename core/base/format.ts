@@ -21,6 +21,20 @@ export function formatUtcMinute(time: string | number | Date): string {
   return `${new Date(time).toISOString().slice(0, 16).replace("T", " ")} UTC`;
 }
 
+/** Formats a time to the second, such as "2027-01-02 10:15:30 UTC". */
+export function formatUtc(time: string | number | Date): string {
+  return formatIsoSecond(time).replace("T", " ").replace("Z", " UTC");
+}
+
+/** Formats a time as "2027-01-02T10:15:30Z". */
+export function formatIsoSecond(time: string | number | Date = Date.now()): string {
+  return new Date(time).toTemporalInstant().toString({ smallestUnit: "second" });
+}
+
+export function errorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
 /** Makes other people's text safe to print on a terminal. Keeps line feeds and tabs. */
 export function stripControlCharacters(text: string): string {
   return stripVTControlCharacters(text).replaceAll(/(?![\n\t])\p{Cc}/gu, "");

@@ -1,3 +1,4 @@
+import { mapValues } from "../base/collections.ts";
 import { sortedEntries } from "./schema/draft.ts";
 import type { StackFile } from "./schema/stackFile.ts";
 import { MAX_DATACENTERS } from "./schema/datacenters.ts";
@@ -92,10 +93,6 @@ function sortAppGroupsWithServicesFirst(
   const sorted = sortedEntries(groups);
   const [first, unused] = [sorted.filter(([name]) => used.has(name)), sorted.filter(([name]) => !used.has(name))];
   return Object.fromEntries([...first, ...unused]);
-}
-
-function mapValues<T, R>(map: Record<string, T>, transform: (value: T, name: string) => R): Record<string, R> {
-  return Object.fromEntries(Object.entries(map).map(([name, value]) => [name, transform(value, name)]));
 }
 
 interface AddressSlotRequest {

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { ENCRYPTED_PLACEHOLDER } from "../base/encrypted.ts";
 import type { Problem } from "../config/problems.ts";
 import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec.ts";
@@ -47,7 +47,7 @@ function fingerprintRootSecret(
     { root },
     { ...plan, clusterName, secretVersions: INITIAL_SECRET_VERSIONS },
   ).clientKey().publicKey;
-  return derivedKey === publicKey ? undefined : createHash("sha256").update(derivedKey).digest("hex").slice(0, 8);
+  return derivedKey === publicKey ? undefined : hash("sha256", derivedKey).slice(0, 8);
 }
 
 /** Lists the fingerprints of earlier `rootSecret` values whose derived keys and passwords may still be on servers. */

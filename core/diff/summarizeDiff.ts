@@ -1,4 +1,5 @@
 import { describeRootDisk, withPlannedGrowth } from "../base/bootVolume.ts";
+import { compareStrings } from "../base/collections.ts";
 import type { Role } from "../plan/servers.ts";
 import { hasBuildStep } from "../tiers/app/options.ts";
 import { ENVIRONMENT_FILE } from "../tiers/app/render/environment.ts";
@@ -435,8 +436,4 @@ function describeCustomerImpact(
 
 function formatCustomerLine(impact: string): string {
   return `customers: ${impact}`;
-}
-
-function compareStrings(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

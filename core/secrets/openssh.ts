@@ -1,4 +1,4 @@
-import { createECDH, createHash, createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
+import { createECDH, createPrivateKey, createPublicKey, hash, type KeyObject } from "node:crypto";
 
 export interface KeyPair {
   kind: KeyKind;
@@ -55,7 +55,7 @@ export function keyPairFromSeed(kind: KeyKind, seed: Buffer, check: Buffer, comm
 /** Returns the fingerprint that `ssh-keygen -l` prints, given a public key line or the raw key bytes. */
 export function sshFingerprint(key: string | Buffer): string {
   const bytes = typeof key === "string" ? Buffer.from(key.split(" ")[1]!, "base64") : key;
-  return `SHA256:${createHash("sha256").update(bytes).digest("base64").replace(/=+$/, "")}`;
+  return `SHA256:${hash("sha256", bytes, "base64").replace(/=+$/, "")}`;
 }
 
 /** Converts an Ed25519 PKCS #8 key to the format that all OpenSSH versions read. Returns other keys unchanged. */

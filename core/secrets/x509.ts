@@ -1,4 +1,4 @@
-import { createHash, createPublicKey, type KeyObject, sign, X509Certificate } from "node:crypto";
+import { createPublicKey, hash, type KeyObject, sign, X509Certificate } from "node:crypto";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
 import { signWithEcdsa } from "./signWithEcdsa.ts";
@@ -101,5 +101,5 @@ function exportPublicKey(key: KeyObject): Buffer {
 }
 
 function truncatedSha256(...parts: Buffer[]): Buffer {
-  return createHash("sha256").update(Buffer.concat(parts)).digest().subarray(0, 16);
+  return hash("sha256", Buffer.concat(parts), "buffer").subarray(0, 16);
 }

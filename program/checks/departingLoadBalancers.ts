@@ -1,4 +1,5 @@
 import { connect } from "node:net";
+import { tryConnect } from "../../clients/tryConnect.ts";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
 import type { Change } from "../../core/diff/change.ts";
 import { datacenterOf } from "../../core/diff/checks/departures.ts";
@@ -48,15 +49,7 @@ export async function checkDepartingLoadBalancers(
   return (await Promise.all(problems)).flat();
 }
 
-export function probeTcpPort(host: string, port: number): Promise<PortState> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port });
-    const end = (state: PortState): void => {
-      socket.destroy();
-      resolve(state);
-    };
-    socket.setTimeout(CONNECT_TIMEOUT_SECONDS * 1000, () => end("none"));
-    socket.once("connect", () => end("open"));
-    socket.once("error", ({ code }: NodeJS.ErrnoException) => end(code === "ECONNREFUSED" ? "refused" : "none"));
-  });
+export async function probeTcpPort(host: string, port: number): Promise<PortState> {
+  const error = await tryConnect({ host, port }, CONNECT_TIMEOUT_SECONDS);
+  return error === undefined ? "open" : error === "ECONNREFUSED" ? "refused" : "none";
 }

@@ -52,9 +52,8 @@ export async function checkServerData(
 export function listDataOverSsh(stack: LoadedStack, options: RunOptions): DataLister {
   return async (hostnames) => {
     const servers = listCloudServers(stack, options);
-    const pool = new SshPool(servers);
+    using pool = new SshPool(servers);
     const asked = servers.filter(({ name }) => hostnames.includes(name));
-    const run = pool.runOnAll(LIST_DATA_COMMAND, readScript(LIST_DATA_SCRIPT_PATH), asked);
-    return (await run.finally(() => pool.close())).outputs;
+    return (await pool.runOnAll(LIST_DATA_COMMAND, readScript(LIST_DATA_SCRIPT_PATH), asked)).outputs;
   };
 }

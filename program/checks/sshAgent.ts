@@ -1,5 +1,5 @@
-import { once } from "node:events";
 import { connect } from "node:net";
+import { tryConnect } from "../../clients/tryConnect.ts";
 import type { Problem } from "../../core/config/problems.ts";
 
 /**
@@ -9,20 +9,12 @@ import type { Problem } from "../../core/config/problems.ts";
  * @param path the socket that the plugin will connect to, if any
  */
 export async function checkSshAgent(path: string | undefined): Promise<Problem[]> {
-  if (path === undefined) return [];
-  const socket = connect({ path });
-  try {
-    await once(socket, "connect");
-    return [];
-  } catch {
-    return [
-      {
-        path: "(SSH_AUTH_SOCK)",
-        cause: `no SSH agent listens on ${path}, so Pulumi's command plugin would fail to log in to the servers`,
-        hint: "run `unset SSH_AUTH_SOCK` and try again; ha-cluster needs no agent",
-      },
-    ];
-  } finally {
-    socket.destroy();
-  }
+  if (path === undefined || (await tryConnect({ path }, 5)) === undefined) return [];
+  return [
+    {
+      path: "(SSH_AUTH_SOCK)",
+      cause: `no SSH agent listens on ${path}, so Pulumi's command plugin would fail to log in to the servers`,
+      hint: "run `unset SSH_AUTH_SOCK` and try again; ha-cluster needs no agent",
+    },
+  ];
 }

@@ -51,7 +51,8 @@ export async function growBootVolumes(
   logins: readonly SshServer[],
   session: CloudSession,
 ): Promise<Problem[]> {
-  const [nova, pool] = [new Nova(session), new SshPool(logins)];
+  const nova = new Nova(session);
+  using pool = new SshPool(logins);
   for (const { planned, current } of growing) {
     const { size } = planned.bootVolume!;
     let hint = `see \`openstack volume message list\`. If this cloud cannot extend attached volumes, run: ha-cluster replace ${planned.id}`;
@@ -64,12 +65,10 @@ export async function growBootVolumes(
       const settings = JSON.stringify({ ...current.bootVolume, size });
       await nova.updateMetadata(current.machine, { [BOOT_VOLUME_METADATA_KEYS.settings]: settings });
     } catch (error) {
-      pool.close();
       const cause = `cannot grow the disk of ${planned.id} to ${size} GiB: ${(error as Error).message}`;
       return [{ path: `${configKeyForBootVolume(planned)}.size`, cause, hint }];
     }
     void pulumi.log.info(`${planned.id}: the boot volume and its file system now have ${size} GiB`);
   }
-  pool.close();
   return [];
 }

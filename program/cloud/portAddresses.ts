@@ -1,4 +1,5 @@
 import * as openstack from "@pulumi/openstack";
+import { errorMessage } from "../../core/base/format.ts";
 import type { Change } from "../../core/diff/change.ts";
 import { configKeyForAddressChange } from "../../core/tiers/balancer/diff/checkAddressConflicts.ts";
 import { changesLoadBalancerAddresses } from "../../core/diff/transitions.ts";
@@ -84,7 +85,7 @@ export async function addPortAddresses(
           Object.values(transitions[change.node.id]!.transition!.previousAddresses).flat()[0]!,
           plan,
         ),
-        cause: `cannot add the new addresses to the port of ${change.node.id}: ${error instanceof Error ? error.message : String(error)}`,
+        cause: `cannot add the new addresses to the port of ${change.node.id}: ${errorMessage(error)}`,
         hint: "use addresses that are free and belong to a subnet of the same network",
       },
     ];

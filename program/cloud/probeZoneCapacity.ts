@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as openstack from "@pulumi/openstack";
+import { pollFor } from "../../clients/process/poll.ts";
+import { errorMessage } from "../../core/base/format.ts";
 import type { Change } from "../../core/diff/change.ts";
 import { MOVE_VIA_UNUSED_ZONE_HINT, configKeyForAvailabilityZone } from "../../core/diff/checks/zones.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
 import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/diff/zoneMoves.ts";
 import type { Problem } from "../../core/config/problems.ts";
 import { formatNameList } from "../../core/config/schema/messages.ts";
-import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
+import { type CloudSession, ignoreNotFound } from "../../clients/openstack/session.ts";
 import { capacityTestServerSelector, type NovaServer } from "../../clients/openstack/nova.ts";
 import { lookupOptions } from "./provider.ts";
 
@@ -84,7 +86,7 @@ export async function probeZoneCapacity(
 function capacityProbeFailedProblem({ planned, peersInZone: neighbors }: ZoneMove, error: unknown): Problem {
   return {
     path: configKeyForAvailabilityZone(planned),
-    cause: `would move ${planned.id} to ${planned.availabilityZone} together with ${formatNameList(neighbors)}, but the zone's capacity could not be probed: ${error instanceof Error ? error.message : String(error)}`,
+    cause: `would move ${planned.id} to ${planned.availabilityZone} together with ${formatNameList(neighbors)}, but the zone's capacity could not be probed: ${errorMessage(error)}`,
     hint: `fix that error, or ${MOVE_VIA_UNUSED_ZONE_HINT}`,
   };
 }
@@ -149,19 +151,18 @@ class CapacityProber {
   }
 
   private async waitForTestServerToStart(id: string): Promise<boolean> {
-    for (const deadline = Date.now() + TEST_SERVER_TIMEOUT_MS; Date.now() < deadline;) {
+    const read = async (): Promise<NovaServer> => {
       this.stopped.throwIfAborted();
-      const { server } = await this.session.read<{ server: NovaServer }>("compute", `servers/${id}`);
-      if (server.status === "ACTIVE") return true;
-      if (server.status !== "ERROR") {
-        await sleep(this.pause);
-        continue;
-      }
-      const reason = server.fault?.message ?? "no reason given";
-      if (NO_CAPACITY_FAULT_PATTERN.test(reason)) return false;
-      throw new Error(`the capacity test server is in state ERROR: ${reason}`);
-    }
-    throw new Error(`the capacity test server did not start within ${TEST_SERVER_TIMEOUT_MS / 60_000} minutes`);
+      return (await this.session.read<{ server: NovaServer }>("compute", `servers/${id}`)).server;
+    };
+    const hasSettled = ({ status }: NovaServer): boolean => status === "ACTIVE" || status === "ERROR";
+    const { status, fault } = await pollFor(read, hasSettled, TEST_SERVER_TIMEOUT_MS / 1000, this.pause);
+    if (status === "ACTIVE") return true;
+    if (status !== "ERROR")
+      throw new Error(`the capacity test server did not start within ${TEST_SERVER_TIMEOUT_MS / 60_000} minutes`);
+    const reason = fault?.message ?? "no reason given";
+    if (NO_CAPACITY_FAULT_PATTERN.test(reason)) return false;
+    throw new Error(`the capacity test server is in state ERROR: ${reason}`);
   }
 
   /** Sends all deletions at once. {@link deleteTestServers} repeats any that fail. */
@@ -170,9 +171,7 @@ class CapacityProber {
   }
 
   private async deleteServer(id: string): Promise<void> {
-    await this.session.call("compute", `servers/${id}`, "DELETE").catch((error: unknown) => {
-      if (httpStatusOf(error) !== 404) throw error;
-    });
+    await this.session.call("compute", `servers/${id}`, "DELETE").catch(ignoreNotFound);
   }
 
   /**

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { errorMessage } from "../../core/base/format.ts";
 
 /**
  * The options for every function of the OpenStack provider, so that the checks ask the cloud that the cluster is in.
@@ -15,7 +16,7 @@ const CLOUD_LOGIN_ERROR_PATTERN = /^Error creating OpenStack .*?client: (.+)$/;
  * @throws {pulumi.RunError} if the provider cannot connect or log in, because every other query would fail too
  */
 export function providerErrorMessage(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = errorMessage(error);
   // The provider prefixes the message with the function's name and the number of errors.
   const [, detail = text] = /^\s*\* ([^]+)$/m.exec(text) ?? [];
   const message = detail.trim().replace(/\s+/g, " ");

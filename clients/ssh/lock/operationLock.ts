@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { formatIsoSecond } from "../../../core/base/format.ts";
 import { toShellWord } from "../../../core/diff/author.ts";
 import { getOperatorName } from "../../git.ts";
 import { keepProcessAlive, limitTime, SshPool, type SshServer } from "../sshPool.ts";
@@ -57,7 +58,7 @@ export class OperationLock {
     this.pool = new SshPool(servers);
     this.holder = {
       id: randomBytes(6).toString("hex"),
-      since: `${new Date().toISOString().slice(0, 19)}Z`,
+      since: formatIsoSecond(),
       who: toShellWord(getOperatorName()),
       command: options.command,
     };
@@ -98,7 +99,7 @@ export class OperationLock {
 
   close(): void {
     this.isClosed = true;
-    this.pool.close();
+    this.pool[Symbol.dispose]();
   }
 
   private async lockWhenIdle(): Promise<void> {

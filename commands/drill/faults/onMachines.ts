@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Fleet } from "../../../clients/ssh/fleet.ts";
 import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient.ts";
 import { type Fault, type FaultContext, type RevertFault, type FaultTimes, STORAGE_RESET_SECONDS } from "./fault.ts";
@@ -32,7 +33,8 @@ export function defineScriptedFault({ scripts, ...fault }: ScriptedFaultDefiniti
       const { fleet } = context;
       const machines = [...scriptsByServer.keys()];
       let scheduled: FaultTimes | undefined;
-      const revert = memoizeAsync(() => revertFault(fleet, machines, Date.now() / 1000 + seconds + 60, scheduled));
+      let reverted: Promise<FaultTimes> | undefined;
+      const revert = () => (reverted ??= revertFault(fleet, machines, Date.now() / 1000 + seconds + 60, scheduled));
       try {
         // Installing the fault's scripts can take seconds, so choose the fault's start time afterwards. The fault must
         // be scheduled on all servers before that time, because the fault on one server can block SSH access to the
@@ -115,11 +117,6 @@ async function revertFaultOnServer(
       throw new Error(
         `Cannot reach ${machine} to revert the fault: ${stderr.trim()}. The fault should have expired by itself; see ${FAULT_DIRECTORY} on that server.`,
       );
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await sleep(300);
   }
-}
-
-function memoizeAsync<T>(action: () => Promise<T>): () => Promise<T> {
-  let result: Promise<T> | undefined;
-  return () => (result ??= action());
 }

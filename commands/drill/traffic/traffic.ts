@@ -1,4 +1,5 @@
 import { spawn, type ChildProcessByStdio } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -61,7 +62,6 @@ export class Traffic {
   private readonly consecutiveSuccesses: number[];
   private readonly child: ChildProcessByStdio<Writable, Readable, null>;
   private readonly closed: Promise<void>;
-  private stopped = false;
   readonly targets: readonly TrafficTarget[];
 
   private constructor(
@@ -84,17 +84,10 @@ export class Traffic {
       detached: true,
     });
     this.child.stdin.on("error", () => undefined);
-    const outputRead = new Promise<void>((resolve) => {
-      createInterface({ input: this.child.stdout })
-        .on("line", (line) => this.recordBatch(JSON.parse(line) as RequestResultRow[]))
-        .on("close", resolve);
-    });
-    this.closed = new Promise((resolve, reject) => {
-      this.child.on("error", reject);
-      this.child.on("close", (code, signal) => {
-        if (code === 0) void outputRead.then(resolve);
-        else reject(new Error(`The traffic client exited unexpectedly with ${signal ?? code ?? "no status"}`));
-      });
+    const lines = createInterface({ input: this.child.stdout });
+    lines.on("line", (line) => this.recordBatch(JSON.parse(line) as RequestResultRow[]));
+    this.closed = Promise.all([once(this.child, "close"), once(lines, "close")]).then(([[code, signal]]) => {
+      if (code !== 0) throw new Error(`The traffic client exited unexpectedly with ${String(signal ?? code)}`);
     });
     // Avoid an unhandled rejection if the load generator crashes. stop() rethrows the error.
     this.closed.catch(() => undefined);
@@ -116,8 +109,7 @@ export class Traffic {
 
   /** Stops the load generator after its open requests finish. Returns all request results, sorted by scheduled time. */
   async stop(): Promise<RequestAttempt[]> {
-    if (!this.stopped) this.child.stdin.end();
-    this.stopped = true;
+    this.child.stdin.end();
     await this.closed;
     return this.attempts.sort((a, b) => a.at - b.at);
   }

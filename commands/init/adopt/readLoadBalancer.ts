@@ -1,5 +1,5 @@
 import { lookup } from "node:dns/promises";
-import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, globSync, lstatSync, readdirSync, readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { basename, dirname, join, resolve } from "node:path";
 import { exec, execOrThrow } from "../../../clients/process/exec.ts";
@@ -88,8 +88,7 @@ export function readLoadBalancerFromFolder(destination: string, folder: string, 
       const [, pattern] = /^\s*include[rmwba]?\s+"?([\w./*-]+)"?\s*([#!].*)?$/.exec(line.text) ?? [];
       const directory = dirname(resolve(dirname(path), pattern ?? ""));
       if (pattern === undefined || !existsSync(toLocal(directory)) || parents.includes(path)) return [line];
-      const glob = new RegExp(`^${basename(pattern).replaceAll(".", "\\.").replaceAll("*", ".*")}$`);
-      const names = readdirSync(toLocal(directory)).filter((name) => glob.test(name));
+      const names = globSync(basename(pattern), { cwd: toLocal(directory) });
       if (names.length === 0) return [line];
       return names.sort().flatMap((name) => expandIncludes(join(directory, name), [...parents, path]));
     });

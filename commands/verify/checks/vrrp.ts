@@ -20,11 +20,11 @@ export function checkVrrp(inspectedServers: readonly InspectedServer[], allInspe
   const balancers = inspectedServers.filter(({ machine }) => machine.role === "load-balancer");
   if (balancers.some(({ machine }) => filesOf(machine).usesOwnConfig))
     return checkIndependentVips(balancers, allInspected);
-  const groups = unique(
+  const groups = new Set(
     balancers.flatMap(({ facts }) => [...facts.runtimeStatusFiles.keys()].filter((name) => isVrrpGroupStateFile(name))),
   );
   return [
-    ...groups.flatMap((group) => checkSingleVrrpMaster(balancers, group, allInspected)),
+    ...[...groups].flatMap((group) => checkSingleVrrpMaster(balancers, group, allInspected)),
     ...checkVips(balancers, allInspected),
     ...balancers.flatMap(({ machine, facts }) => [
       ...checkMaintenanceMode(machine, facts),
@@ -108,7 +108,8 @@ function checkVips(balancers: readonly InspectedServer[], allInspected: boolean)
 
 /** Checks that each VIP has one holder. Independent VRRP instances may have different masters. */
 function checkIndependentVips(balancers: readonly InspectedServer[], allInspected: boolean): Finding[] {
-  return unique(balancers.flatMap(({ machine }) => filesOf(machine).vipAddresses)).flatMap((vip): Finding[] => {
+  const vips = new Set(balancers.flatMap(({ machine }) => filesOf(machine).vipAddresses));
+  return [...vips].flatMap((vip): Finding[] => {
     const holders = balancers.filter(({ facts }) => holdsVip(facts.addresses, vip)).map(({ machine }) => machine.name);
     if (holders.length === 1 || (holders.length === 0 && !allInspected)) return [];
     return [
@@ -155,8 +156,4 @@ function checkUnknownVrrpSenders({ name }: DeployedMachine, { droppedAdverts }: 
       hint: `the sender is a load balancer that the last \`pulumi up\` did not reach, or a host trying to take over the VIPs; identify it with tcpdump -eni any 'ip proto 112 or ip6 proto 112' on ${name}, and report a foreign host to your provider`,
     },
   ];
-}
-
-function unique<T>(values: readonly T[]): T[] {
-  return [...new Set(values)];
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { readScript, onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
@@ -98,7 +98,7 @@ export async function inspectServer(
 /** Builds the inspection script for a server. It is sent on stdin, so its contents appear on no command line. */
 export function buildInspectionScript(machine: DeployedMachine, scope: InspectionScope = "full"): string {
   const wanted = machine.files.map(({ path, text, part, hasSecrets }) => {
-    const sum = createHash("sha256").update(text).digest("hex");
+    const sum = hash("sha256", text);
     return `${sum} ${part === "secrets" || hasSecrets ? "secret" : "shown"} ${path}`;
   });
   const units = listDaemons(machine).map(({ unit }) => unit);

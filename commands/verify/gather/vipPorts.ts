@@ -2,6 +2,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
+import { tryConnect } from "../../../clients/tryConnect.ts";
 import { SERVER_SCRIPTS_DIR } from "../../../core/base/file.ts";
 import { listVipPorts } from "../../../core/hosts/plan/ownConfig/planOwnHaproxy.ts";
 import type { SshClient } from "../../../clients/ssh/sshClient.ts";
@@ -44,16 +45,8 @@ function listVipEndpoints(machine: DeployedMachine): [address: string, port: num
 }
 
 async function probePort(address: string, port: number): Promise<VipPortProbe["result"]> {
-  const signal = AbortSignal.timeout(readSshTimeout() * 1000);
-  const socket = connect(port, address);
-  try {
-    await once(socket, "connect", { signal });
-    return "open";
-  } catch {
-    return address.includes(":") && !(await hasPublicIpv6Route(address)) ? "no-ipv6" : "unreachable";
-  } finally {
-    socket.destroy();
-  }
+  if ((await tryConnect({ host: address, port }, readSshTimeout())) === undefined) return "open";
+  return address.includes(":") && !(await hasPublicIpv6Route(address)) ? "no-ipv6" : "unreachable";
 }
 
 /**
@@ -61,14 +54,12 @@ async function probePort(address: string, port: number): Promise<VipPortProbe["r
  * because a distant router without a route to the VIP also causes ENETUNREACH.
  */
 async function hasPublicIpv6Route(address: string): Promise<boolean> {
-  const socket = createSocket("udp6");
+  await using socket = createSocket("udp6");
   try {
     socket.connect(9, address);
     await once(socket, "connect");
     return /^[23]\w{3}:/.test(socket.address().address);
   } catch {
     return false;
-  } finally {
-    socket.close();
   }
 }

@@ -1,3 +1,4 @@
+import { z } from "zod";
 import type { Problem } from "../problems.ts";
 import { hasKey, sortedKeys, sortedEntries, type PartialStackFile } from "../schema/draft.ts";
 import { quote } from "../schema/messages.ts";
@@ -95,8 +96,5 @@ function* checkQuorumRiskDate(risk: PartialStackFile["quorumRisk"]): Generator<P
  */
 export function normalizeDate(text: string): string | undefined {
   const date = /^(\d{4}-\d{2}-\d{2})( 00:00:00 \+0000 UTC)?$/.exec(text)?.[1];
-  if (date === undefined) return undefined;
-  // Date rolls 30 February over to March instead of refusing it.
-  const timestamp = new Date(`${date}T00:00:00Z`);
-  return !Number.isNaN(timestamp.getTime()) && timestamp.toISOString().startsWith(date) ? date : undefined;
+  return z.iso.date().safeParse(date).data;
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { NEW_ROOT_SECRET_HINT } from "../../config/checks/secrets.ts";
 import { ENCRYPTED_PLACEHOLDER } from "../../base/encrypted.ts";
 import { containsNetwork, parseNetwork } from "../../config/ip.ts";
@@ -101,7 +101,7 @@ export function checkRootSecretStrength({ external, source }: Plan, { root }: Pi
   const isLab =
     !external.routed &&
     DOCUMENTATION_IP_RANGES.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));
-  if (!isLab && createHash("sha256").update(root.trim()).digest("hex") === DEV_ROOT_SECRET_HASH)
+  if (!isLab && hash("sha256", root.trim()) === DEV_ROOT_SECRET_HASH)
     return [{ path, cause: "is the root secret of the dev stack, which is public", hint: NEW_ROOT_SECRET_HINT }];
   if (consistsOfWords(root))
     return [

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { stringify } from "yaml";
 import { listServers, type Plan, type PlannedServer } from "../../plan/plan.ts";
 import { listInstallationAddresses } from "../../push/render/network.ts";
@@ -49,7 +49,7 @@ function listFurtherAddresses({ storage }: Plan, node: PlannedServer, address: s
 
 /** Returns a locally administered unicast address. */
 function deriveMacAddress(seed: string): string {
-  return `02${createHash("sha256").update(seed).digest("hex").slice(0, 10).replace(/../g, ":$&")}`;
+  return `02${hash("sha256", seed).slice(0, 10).replace(/../g, ":$&")}`;
 }
 
 /** Renders the three files of cloud-init's NoCloud source. They hold no secret. */

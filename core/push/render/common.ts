@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { basename } from "node:path";
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../base/file.ts";
 import { BOOT_ROLLBACK_UNIT } from "../../tiers/balancer/render/recoverService.ts";
@@ -51,5 +51,5 @@ export function collectSharedFileContents(samples: SampleAppFiles): ScriptsWithR
 }
 
 function fileNameWithContentHash({ path, text }: ConfigFile): string {
-  return `${basename(path)}-${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
+  return `${basename(path)}-${hash("sha256", text).slice(0, 12)}`;
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { Role } from "../../plan/servers.ts";
 import { bundleFiles, parseBundleFileContents } from "./bundle.ts";
 
@@ -93,7 +93,7 @@ export function parseScriptManifest({ names, texts }: ScriptManifest): ScriptsWi
  */
 export function computeScriptsVersion(scripts: Scripts): string {
   const lines = sortedScriptNames(scripts).map((name) => `${digestScript(scripts[name]!)}  ${name}\n`);
-  return sha256Hex(lines.join("")).slice(0, 12);
+  return hash("sha256", lines.join("")).slice(0, 12);
 }
 
 /**
@@ -144,12 +144,7 @@ const digestsByText = new Map<string, string>();
 
 /** Remembers its results, because each script belongs to the sets of many roles and servers. */
 function digestScript(text: string): string {
-  if (!digestsByText.has(text)) digestsByText.set(text, sha256Hex(withTrailingNewline(text)));
-  return digestsByText.get(text)!;
-}
-
-function sha256Hex(text: string): string {
-  return createHash("sha256").update(text).digest("hex");
+  return digestsByText.getOrInsertComputed(text, () => hash("sha256", withTrailingNewline(text)));
 }
 
 /** Ensures a final newline, because the delimiter of a here-document must be on its own line. */

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file, secretFile } from "../../base/file.ts";
 import { renderSystemdSandbox } from "../../base/confinement.ts";
 import type { Backup, BackupSecrets } from "./backup.ts";
@@ -143,5 +143,5 @@ function destinationFingerprint({ ssh, s3, path, appendOnly }: Backup): string {
     appendOnly,
     ...(s3 ? [s3.url, s3.region, s3.caCertificate] : []),
   ]);
-  return createHash("sha256").update(all).digest("hex").slice(0, 12);
+  return hash("sha256", all).slice(0, 12);
 }

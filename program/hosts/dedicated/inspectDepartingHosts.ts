@@ -5,9 +5,9 @@ import type { HostLogin } from "./listHostLogins.ts";
 
 /** Returns those of the hosts `ids` that still accept their login. */
 export async function findRunningHosts(hosts: readonly HostLogin[], ids: readonly string[]): Promise<HostLogin[]> {
-  const pool = new SshPool(hosts);
+  using pool = new SshPool(hosts);
   const asked = hosts.filter(({ id }) => ids.includes(id));
-  const { outputs } = await pool.runOnAll("true", "", asked).finally(() => pool.close());
+  const { outputs } = await pool.runOnAll("true", "", asked);
   return asked.filter(({ name }) => outputs.has(name));
 }
 

@@ -13,7 +13,7 @@ export async function inspectNewHosts(
   plan: DedicatedHostsPlan,
   hosts: readonly PlannedHostLogin[],
 ): Promise<Problem[]> {
-  const pool = new SshPool(hosts);
+  using pool = new SshPool(hosts);
   const inspect = async ({ node, connection }: PlannedHostLogin): Promise<Problem[]> => {
     const problems: Problem[] = [];
     for (const { buildScript, judge } of NEW_HOST_CHECKS) {
@@ -25,15 +25,11 @@ export async function inspectNewHosts(
   const inspections = hosts
     .filter(({ isUntouched }) => isUntouched)
     .map((host) => inspect(host).catch((error: unknown) => describeFailedLogin(host, error as Error)));
-  try {
-    const [problems, { outputs: releases }] = await Promise.all([
-      keepProcessAlive(Promise.all(inspections)),
-      pool.runOnAll("cut -d . -f 1 /etc/debian_version", "", listHostsWithNewPeers(hosts)),
-    ]);
-    return [...problems.flat(), ...checkPeerReleases(hosts, releases)];
-  } finally {
-    pool.close();
-  }
+  const [problems, { outputs: releases }] = await Promise.all([
+    keepProcessAlive(Promise.all(inspections)),
+    pool.runOnAll("cut -d . -f 1 /etc/debian_version", "", listHostsWithNewPeers(hosts)),
+  ]);
+  return [...problems.flat(), ...checkPeerReleases(hosts, releases)];
 }
 
 function describeFailedLogin(

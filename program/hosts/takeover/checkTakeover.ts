@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { type ConfigLine, splitConfigLines } from "../../../core/base/configLine.ts";
 import { HAPROXY_CONFIG_PATH, insertSecrets, KEEPALIVED_CONFIG_PATH } from "../../../core/hosts/ownConfigFiles.ts";
 import type { OwnConfigPlan } from "../../../core/hosts/plan/ownConfig/planOwnConfig.ts";
@@ -89,7 +89,7 @@ export function checkTakeover(
  * prefix keeps YAML from reading the digest as a number.
  */
 function hashLostRules(rules: readonly DroppedConfigRule[]): string {
-  return `rules-${createHash("sha256").update(rules.map(describeLostRule).sort().join("\n")).digest("hex").slice(0, 12)}`;
+  return `rules-${hash("sha256", rules.map(describeLostRule).sort().join("\n")).slice(0, 12)}`;
 }
 
 function describeLostRule({ section, text, reason }: DroppedConfigRule): string {

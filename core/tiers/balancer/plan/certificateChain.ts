@@ -1,4 +1,4 @@
-import { createHash, X509Certificate } from "node:crypto";
+import { hash, X509Certificate } from "node:crypto";
 import { rootCertificates } from "node:tls";
 import type { Problem } from "../../../config/problems.ts";
 
@@ -28,7 +28,7 @@ export function parseCertificates(pem: string): X509Certificate[] {
 
 /** The SHA-256 digest by which a PEM certificate is recognized as already deployed. */
 export function digestPem(pem: string): string {
-  return createHash("sha256").update(pem).digest("hex");
+  return hash("sha256", pem);
 }
 
 /** Lists the reasons why clients or load balancers reject the chain at the time `now`. */

@@ -1,4 +1,4 @@
-import { createHash, type KeyObject } from "node:crypto";
+import { createHash, hash, type KeyObject } from "node:crypto";
 import { renderSystemdSandbox } from "../../../base/confinement.ts";
 import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
 import type { AcmeCertificate } from "../../../config/spec.ts";
@@ -109,7 +109,7 @@ export function renderAcmeSecretFiles(plan: Plan, node: PlannedServer, derived: 
 /** Computes the thumbprint of an elliptic curve key (RFC 7638). */
 function computeJwkThumbprint(key: KeyObject): string {
   const { crv, kty, x, y } = key.export({ format: "jwk" });
-  return createHash("sha256").update(JSON.stringify({ crv, kty, x, y })).digest("base64url");
+  return hash("sha256", JSON.stringify({ crv, kty, x, y }), "base64url");
 }
 
 /** Lists the paths of all ACME files that are pushed to a load balancer, including the secret ones. */

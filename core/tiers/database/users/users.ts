@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { type ConfigFile, file, secretFile } from "../../../base/file.ts";
 
 /** The name of the database that every cluster has, and of the account that applications use. */
@@ -52,7 +52,7 @@ export function renderDatabaseUserPasswordFiles(
 
 /** A fingerprint that shows whether the user list and the passwords belong together; see passwords_match_user_list in database-users.sh. */
 function hashDatabaseAccess(access: DatabaseAccess): string {
-  return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
+  return hash("sha256", JSON.stringify(access)).slice(0, 12);
 }
 
 /**

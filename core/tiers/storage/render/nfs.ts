@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
 import type { StoragePlan } from "../../../plan/servers.ts";
 import { STORAGE_EXPORT_ROOT, STORAGE_MOUNT_POINT, STORAGE_TIMERS } from "../storage.ts";
@@ -55,5 +55,5 @@ export function renderNfsFiles({ exports }: StoragePlan): ConfigFile[] {
 
 /** Computes an export's `fsid`. The ID is part of every file handle, so changing it makes all mounts stale. */
 function computeExportId(name: string): string {
-  return createHash("sha256").update(name).digest("hex").slice(0, 32);
+  return hash("sha256", name).slice(0, 32);
 }
