@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatUtc } from "../../../commands/backup/list.ts";
+import { formatUtc } from "../../../core/base/format.ts";
 import { waitForNextSecond } from "../../support/nextSecond.ts";
 import { requestRow } from "../harness/application.ts";
 import { describeStep, openJourneyStack } from "../harness/journey.ts";

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import { until } from "../../../../clients/process/poll.ts";
 import { type Folder, temporaryFolder } from "../../../support/folder.ts";
 
-const ROOT = join(import.meta.dirname, "..", "..", "..");
+const ROOT = join(import.meta.dirname, "../../../..");
 const FIXTURE = join(import.meta.dirname, "interrupted.fixture.ts");
 
 /** Like pulumi, finishes its work after one SIGINT (here: waits for the file `finish`), and exits on a second. */

@@ -9,7 +9,7 @@ import { temporaryFolder } from "../../../support/folder.ts";
 
 /* While a command runs, the private SSH key for all servers is stored in a temporary file. */
 
-const ROOT = join(import.meta.dirname, "..", "..", "..");
+const ROOT = join(import.meta.dirname, "../../../..");
 const PROGRAM = `
   const { installSignalHandlers } = require("./clients/process/interruption.ts");
   const { SshClient } = require("./clients/ssh/sshClient.ts");

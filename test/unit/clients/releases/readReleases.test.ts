@@ -90,7 +90,7 @@ with zipfile.ZipFile(sys.argv[1], "w") as archive:
 }
 
 function unzip(name: string, into: string): void {
-  const script = join(import.meta.dirname, "../../../core/tiers/app/server/unzip-release.py");
+  const script = join(import.meta.dirname, "../../../../core/tiers/app/server/unzip-release.py");
   execFileSync("python3", [script, join(folder, name), join(folder, into)], { stdio: "pipe" });
 }
 

@@ -1,11 +1,11 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
-import { confirm } from "../../../commands/shared/confirm.ts";
-import { runCommand } from "../../../commands/runCommand.ts";
-import { DemoSteps } from "../../../dev/harness/demo/steps.ts";
-import { setInterruptHandlers } from "../../../clients/process/interruption.ts";
-import { until } from "../../../clients/process/poll.ts";
-import { Stack } from "../../../clients/pulumi/stack.ts";
+import { confirm } from "../../../../commands/shared/confirm.ts";
+import { runCommand } from "../../../../commands/runCommand.ts";
+import { DemoSteps } from "../../../../dev/harness/demo/steps.ts";
+import { setInterruptHandlers } from "../../../../clients/process/interruption.ts";
+import { until } from "../../../../clients/process/poll.ts";
+import { Stack } from "../../../../clients/pulumi/stack.ts";
 
 /*
  * A command for interruption.test.ts to interrupt. It runs one scenario and records events in FOLDER/log.
