@@ -1,7 +1,8 @@
 import { z } from "zod";
 import { NONE } from "../../core/config/dataProtection.ts";
 import { PULUMI_CONFIG_PREFIX } from "../../core/config/engineValues.ts";
-import { getStackKeyDocs, findFieldDescription } from "../../core/config/schema/introspect.ts";
+import { findFieldDescription } from "../../core/config/schema/introspect.ts";
+import { getStackKeyDocs } from "./stackKeys.ts";
 import { stackFileSchema } from "../../core/config/schema/stackFile.ts";
 
 /** Required keys below `external` that a stack file with `external.routed` leaves out. */

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { docs, fieldDescriptions, type FieldDescription, type StackKeyDocs } from "../../base/fields.ts";
+import { fieldDescriptions, type FieldDescription } from "../../base/fields.ts";
 import type { KeyPathSegment } from "./messages.ts";
 
 /*
@@ -7,7 +7,7 @@ import type { KeyPathSegment } from "./messages.ts";
  * purpose: https://zod.dev/packages/core
  */
 
-type ZodDefinition =
+export type ZodDefinition =
   | { type: "object"; shape: Record<string, z.ZodType> }
   | { type: "record"; valueType: z.ZodType }
   | { type: "array"; element: z.ZodType }
@@ -16,12 +16,12 @@ type ZodDefinition =
   | { type: "default" | "prefault"; innerType: z.ZodType; defaultValue: unknown }
   | { type: "string" | "number" | "boolean" | "custom" };
 
-function getZodDefinition(schema: z.ZodType): ZodDefinition {
+export function getZodDefinition(schema: z.ZodType): ZodDefinition {
   return schema.def as unknown as ZodDefinition;
 }
 
 /** Removes the `optional` and `default` wrappers from a schema. */
-function unwrapOptionalAndDefault(schema: z.ZodType): z.ZodType {
+export function unwrapOptionalAndDefault(schema: z.ZodType): z.ZodType {
   const inner = getZodDefinition(schema);
   return "innerType" in inner ? unwrapOptionalAndDefault(inner.innerType) : schema;
 }
@@ -66,7 +66,7 @@ export function mustRedactValueAtPath(schema: z.ZodType, path: readonly KeyPathS
 }
 
 /** Returns the object alternative of a union, or the schema itself if it has none. */
-function findObjectAlternative(schema: z.ZodType): z.ZodType {
+export function findObjectAlternative(schema: z.ZodType): z.ZodType {
   const inner = getZodDefinition(schema);
   if (inner.type !== "union") return schema;
   return inner.options.find((option) => getZodDefinition(option).type === "object") ?? schema;
@@ -97,40 +97,4 @@ export function fillDefaults(schema: z.ZodType, value: unknown): void {
       fillDefaults(field, values[key]);
     }
   }
-}
-
-/** Returns the documentation of a key, completed with the default and the numeric range from its schema. */
-export function getStackKeyDocs(schema: z.ZodType): Required<StackKeyDocs> | undefined {
-  const found = docs.get(schema) ?? docs.get(unwrapOptionalAndDefault(schema));
-  if (!found) return undefined;
-  const range = findFieldDescription(schema, [])?.range?.map((limit) =>
-    limit < 100_000 ? limit : limit.toLocaleString("en-US"),
-  );
-  return {
-    ...found,
-    default: found.default ?? describeDefault(getZodDefinition(schema)),
-    limits: [range?.join(" to "), found.limits].filter(Boolean).join("; "),
-  };
-}
-
-function describeDefault(definition: ZodDefinition): string {
-  if (definition.type !== "default") return definition.type === "optional" ? "none" : "**required**";
-  const value = definition.defaultValue;
-  return `\`${typeof value === "string" ? value : JSON.stringify(value)}\``;
-}
-
-/**
- * Lists every leaf key with its schema. User-chosen names appear as `<name>`; a key that ends in `<name>` is listed
- * with the schema of the enclosing map.
- */
-export function listSchemaKeys(schema: z.ZodType, key = "", value = schema): { key: string; schema: z.ZodType }[] {
-  const unwrapped = unwrapOptionalAndDefault(value);
-  const map = findObjectAlternative(unwrapped);
-  if (map !== unwrapped) return [{ key, schema }, ...listSchemaKeys(map, key)];
-  const inner = getZodDefinition(unwrapped);
-  if (inner.type === "record") return listSchemaKeys(schema, `${key}.<name>`, inner.valueType);
-  if (inner.type !== "object") return [{ key, schema }];
-  return Object.entries(inner.shape).flatMap(([name, field]) =>
-    listSchemaKeys(field, key === "" ? name : `${key}.${name}`),
-  );
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readStackFile } from "../../../core/config/readStackFile.ts";
-import { listSchemaKeys } from "../../../core/config/schema/introspect.ts";
+import { listSchemaKeys } from "../../../dev/package/stackKeys.ts";
 import { stackFileSchema } from "../../../core/config/schema/stackFile.ts";
 import { validateAndPlan } from "../../../core/plan/load.ts";
 import { assertStillHas, RELEASES } from "./released.ts";

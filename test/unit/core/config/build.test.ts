@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildSecrets, buildSpec } from "../../../../core/config/build.ts";
-import { findFieldDescription, listSchemaKeys } from "../../../../core/config/schema/introspect.ts";
+import { findFieldDescription } from "../../../../core/config/schema/introspect.ts";
+import { listSchemaKeys } from "../../../../dev/package/stackKeys.ts";
 import { type StackFile, stackFileSchema } from "../../../../core/config/schema/stackFile.ts";
 import { BACKUP, dualStack, type RawStack, stackOnExistingHosts } from "../../../support/specs.ts";
 

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { readStackFile } from "../../../../../core/config/readStackFile.ts";
-import { getStackKeyDocs, listSchemaKeys } from "../../../../../core/config/schema/introspect.ts";
+import { getStackKeyDocs, listSchemaKeys } from "../../../../../dev/package/stackKeys.ts";
 import { stackFileSchema } from "../../../../../core/config/schema/stackFile.ts";
 import { validate } from "../../../../../core/config/validate.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { EncryptedSecret } from "../../../../../../core/base/encrypted.ts";
-import { listSchemaKeys } from "../../../../../../core/config/schema/introspect.ts";
+import { listSchemaKeys } from "../../../../../../dev/package/stackKeys.ts";
 import { stackFileSchema } from "../../../../../../core/config/schema/stackFile.ts";
 import type { Secrets } from "../../../../../../core/config/spec.ts";
 import { computeClusterChange } from "../../../../../../core/diff/change.ts";
