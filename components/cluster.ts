@@ -1,24 +1,25 @@
 import * as pulumi from "@pulumi/pulumi";
+import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
 import type { Secrets } from "../core/config/spec.ts";
 import type { Change } from "../core/diff/change.ts";
 import { removesOldKeys } from "../core/diff/logins.ts";
-import type { NodeFiles } from "../core/push/readNodeFiles.ts";
 import type { Plan } from "../core/plan/plan.ts";
-import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
+import type { NodeFiles } from "../core/push/readNodeFiles.ts";
 import { compactBundle, extractSharedFileContents } from "../core/push/render/bundle.ts";
-import { renderServerFiles } from "../core/push/render/serverFiles.ts";
 import { createScriptManifest } from "../core/push/render/scripts.ts";
 import { renderServerSecrets } from "../core/push/render/secrets.ts";
+import { renderServerFiles } from "../core/push/render/serverFiles.ts";
 import { DerivedSecrets } from "../core/secrets/derive.ts";
+import { CLUSTER_TYPE, PROTECTION_TYPE } from "../core/state/resources.ts";
+import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/state/rolloutRecord.ts";
 import { toRecordedReleases, type Releases } from "../core/tiers/app/release.ts";
 import { AppServer, checkElectionPorts, type RestartGuard } from "./appServer.ts";
-import { waitForOldConnections, pushTransitionalConfigs } from "./transitions.ts";
 import type { ClusterContext, PrerequisiteResources } from "./context.ts";
 import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission.ts";
-import { DataServer } from "./internalServers.ts";
 import { GroupIsolation } from "./groupIsolation.ts";
-import { removeOldSshKeys } from "./login.ts";
+import { DataServer } from "./internalServers.ts";
 import { LoadBalancer } from "./loadBalancer.ts";
+import { removeOldSshKeys } from "./login.ts";
 import { DedicatedMachines } from "./machines/dedicated.ts";
 import { ExistingMachines } from "./machines/existing.ts";
 import type { MachineSource } from "./machines/machine.ts";
@@ -26,11 +27,9 @@ import { OpenStackMachines } from "./machines/openstack.ts";
 import { OwnedMachines } from "./machines/owned.ts";
 import type { FrontNetwork } from "./openstack/frontNetwork.ts";
 import { acceptOldAndNewPasswords, lockFormerAccounts, revokeOldPasswords } from "./passwords.ts";
-import { Protection } from "./protection.ts";
-import { NodeScripts } from "./scripts.ts";
 import { declareInRolloutOrder } from "./rolloutOrder.ts";
-import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/state/rolloutRecord.ts";
-import { CLUSTER_TYPE } from "../core/state/resources.ts";
+import { NodeScripts } from "./scripts.ts";
+import { waitForOldConnections, pushTransitionalConfigs } from "./transitions.ts";
 
 export interface ClusterArgs {
   plan: Plan;
@@ -194,5 +193,40 @@ export class Cluster extends pulumi.ComponentResource {
       default:
         return plan satisfies never;
     }
+  }
+}
+
+interface ProtectionArgs {
+  mayDestroy: boolean;
+  /** Blocks `pulumi destroy` regardless of `mayDestroy`. */
+  isProtected: boolean;
+  everything: pulumi.Resource[];
+  rollout: number;
+}
+
+/**
+ * Protects a cluster from `pulumi destroy`. Pulumi deletes dependents first and refuses to delete a protected resource.
+ * This resource depends on all others, so `pulumi destroy` fails before anything is deleted, with or without a preview.
+ * Protecting the servers instead would fail too late, after other resources are gone.
+ *
+ * This resource is registered only after all servers are configured, so an interrupted first deployment can still be
+ * destroyed. For the same reason, its output records that a rollout has completed; see core/diff/rollout.ts.
+ */
+export class Protection extends pulumi.ComponentResource {
+  constructor(
+    name: string,
+    { mayDestroy, isProtected, everything, rollout }: ProtectionArgs,
+    opts: pulumi.ComponentResourceOptions,
+  ) {
+    super(PROTECTION_TYPE, name, {}, { ...opts, protect: isProtected || !mayDestroy, dependsOn: everything });
+    // `pulumi destroy` doesn't run the program, so the only text of ours in its refusal is the first protected
+    // resource's name. A delete hook would also block `destroy --target` for the other resources of a user's program.
+    new pulumi.ComponentResource(
+      "ha-cluster:index:DestroyPermission",
+      "to-destroy-set-mayDestroy-and-run-pulumi-up",
+      {},
+      { parent: this, protect: !mayDestroy },
+    );
+    this.registerOutputs({ rollout });
   }
 }

@@ -12,7 +12,12 @@ import { checkDiff } from "../core/diff/checkDiff.ts";
 import { isReplacementRequested } from "../core/diff/irreplaceable.ts";
 import { activeSecretVersions } from "../core/diff/secretVersions.ts";
 import { checkRunHistory, type DeploymentHistoryCheck } from "./checks/runHistory.ts";
-import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "./checks/cloudResources.ts";
+import {
+  checkCloudResources,
+  findStoppedServers,
+  queryImagesAndZones,
+  queryPortSecurity,
+} from "./checks/cloudResources.ts";
 import { warnRetiredFlavors } from "./checks/flavors.ts";
 import { queryBootVolumeSizes } from "./cloud/growBootVolumes.ts";
 import { queryRetiredFlavors } from "./cloud/retiredFlavors.ts";
@@ -22,7 +27,6 @@ import { warnIrreversibleUpgrade } from "./checks/images.ts";
 import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers.ts";
 import { checkServerData, listDataOverSsh } from "./checks/serverData.ts";
 import { checkSshAgent } from "./checks/sshAgent.ts";
-import { queryPortSecurity } from "./checks/queryPortSecurity.ts";
 import { type NewExternalAddress, newExternalAddresses, warnAllocationPoolOverlap } from "./checks/takenAddresses.ts";
 import { checkCloudUserRole } from "./cloud/probeAddresses.ts";
 import { firstProblemPerPath } from "../core/config/problems.ts";

@@ -1,16 +1,15 @@
-import { dirname, relative } from "node:path";
+import { dirname, matchesGlob, relative } from "node:path";
 import { Argument, Option } from "commander";
 import { findProjectFolder } from "../../clients/project.ts";
 import { buildPulumiEnvironment } from "../../clients/pulumi/stack.ts";
 import { readProjectFile } from "../../core/config/readStackFile.ts";
 import { listStackNames } from "../../core/config/stackFiles.ts";
-import { collectRows, type FleetRow, type StackOutcome } from "./collectRows.ts";
-import { createPatchChange, pulumiChange } from "./changes.ts";
-import { FleetMember, type FleetProject } from "./fleetMember.ts";
-import { readMemberStatus, verifyMember } from "./inspectMember.ts";
-import { type FleetChange, rollOutInWaves } from "./rollOutInWaves.ts";
-import { selectStacks } from "./selectStacks.ts";
 import { CANCELLED_MESSAGE, confirm } from "../shared/confirm.ts";
+import { createWholeNumberParser, jsonOption, yesOption } from "../shared/options.ts";
+import { type Subcommand, UsageError } from "../subcommand.ts";
+import { createPatchChange, pulumiChange } from "./changes.ts";
+import { collectRows, type FleetRow, type StackOutcome } from "./collectRows.ts";
+import { FleetMember, type FleetProject } from "./fleetMember.ts";
 import {
   type FleetColumns,
   formatFleetRows,
@@ -19,8 +18,8 @@ import {
   STATUS_COLUMNS,
   VERIFY_COLUMNS,
 } from "./formatFleetRows.ts";
-import { createWholeNumberParser, jsonOption, yesOption } from "../shared/options.ts";
-import { type Subcommand, UsageError } from "../subcommand.ts";
+import { readMemberStatus, verifyMember } from "./inspectMember.ts";
+import { type FleetChange, rollOutInWaves } from "./rollOutInWaves.ts";
 
 export interface FleetCommandOptions {
   exclude?: string[];
@@ -159,4 +158,27 @@ function printRows<Outcome>(
 
 function formatLogFolder([first]: FleetRow[]): string {
   return `Full output: ${relative(".", dirname(first!.log))}`;
+}
+
+/**
+ * Selects stacks by name, with `*` as a wildcard, in the order of the patterns.
+ *
+ * @throws if a pattern matches no stack, because a mistyped exclusion would change the wrong customer
+ */
+export function selectStacks(
+  all: readonly string[],
+  included: readonly string[],
+  excluded: readonly string[],
+): string[] {
+  if (all.length === 0)
+    throw new Error("This project has no stack files. Create one with: ha-cluster init --stack NAME");
+  const match = (pattern: string): string[] => {
+    const names = all.filter((name) => matchesGlob(name, pattern));
+    if (names.length === 0) throw new Error(`No stack matches "${pattern}". Choose from: ${all.join(", ")}`);
+    return names;
+  };
+  const selected = new Set(included.length === 0 ? all : included.flatMap(match));
+  for (const name of excluded.flatMap(match)) selected.delete(name);
+  if (selected.size === 0) throw new Error("--exclude leaves no stack. Exclude fewer, or select more.");
+  return [...selected];
 }

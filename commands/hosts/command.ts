@@ -10,7 +10,7 @@ import type { ExportedDeployment } from "../../core/state/resources.ts";
 import { skipHostRelease } from "../../core/hosts/state/skipHostRelease.ts";
 import { collectFingerprints, recordHostKeys, scanHostKeys } from "./hostKeys.ts";
 import { type DedicatedStack, readDedicatedStack } from "./readDedicatedStack.ts";
-import { findRunningHosts } from "../../program/hosts/dedicated/inspectDepartingHosts.ts";
+import { findRunningHosts } from "../../program/hosts/dedicated/inspectHosts.ts";
 import { listDeployedHostLogins } from "../../program/hosts/dedicated/listHostLogins.ts";
 import { CANCELLED_MESSAGE, confirm } from "../shared/confirm.ts";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection, yesOption } from "../shared/options.ts";

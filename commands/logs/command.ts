@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option } from "commander";
-import { DEFAULT_LOG_LINES, printAppLogs } from "./printAppLogs.ts";
+import { DEFAULT_LOG_LINES, printAppLogs, printSlowQueries } from "./printAppLogs.ts";
 import { describeMissingServers } from "../deploy/connectToGroup.ts";
 import {
   addDeployKeyOptions,
@@ -9,7 +9,6 @@ import {
   withDeployKey,
 } from "../deploy/deployKey.ts";
 import { type AccessLogOptions, printAccessLogs, selectLoggingBalancers } from "./accessLogs.ts";
-import { printSlowQueries } from "./printSlowQueries.ts";
 import { detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
 import { addStackOptions, createWholeNumberParser } from "../shared/options.ts";
 import { readSelectedAppServers } from "../shared/appServers.ts";

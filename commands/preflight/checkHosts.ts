@@ -9,8 +9,7 @@ import {
   checkHostReachable,
   checkHostPrerequisites,
 } from "../../program/hosts/findings.ts";
-import type { VrrpTestPacket } from "./packets.ts";
-import type { HostInspection } from "./inspectHosts.ts";
+import type { HostInspection, VrrpTestPacket } from "./inspectHosts.ts";
 
 const LOAD_BALANCER_REQUIREMENTS = { tools: ["systemctl", "ss", "ip", "perl", "openssl", "sftp"], mib: 200 };
 const MAX_CLOCK_SKEW_MS = 1000;

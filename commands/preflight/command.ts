@@ -1,30 +1,30 @@
-import { formatProblem, formatProblems, type Problem } from "../../core/config/problems.ts";
-import type { Secrets } from "../../core/config/spec.ts";
-import { checkFirstIpv6Ports } from "../../core/hosts/diff/checkHosts.ts";
-import { readNodeFiles } from "../../core/push/readNodeFiles.ts";
-import { SshClient } from "../../clients/ssh/sshClient.ts";
 import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
+import { findProjectFolder } from "../../clients/project.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
 import { readStackConfig } from "../../clients/pulumi/stackConfig.ts";
+import { SshClient } from "../../clients/ssh/sshClient.ts";
+import { hasCloud } from "../../core/base/machineSources.ts";
+import { containsProblemReport, formatProblem, formatProblems, type Problem } from "../../core/config/problems.ts";
+import type { Secrets } from "../../core/config/spec.ts";
+import { computeClusterChange } from "../../core/diff/change.ts";
+import { REFUSAL_WARNING_PREFIX } from "../../core/diff/checkOverwrite.ts";
+import { checkFirstIpv6Ports } from "../../core/hosts/diff/checkHosts.ts";
+import { checkHostKeysRecorded } from "../../core/hosts/diff/dedicatedHosts.ts";
 import { validateAndPlan } from "../../core/plan/load.ts";
 import type { Plan } from "../../core/plan/plan.ts";
-import { runCloudPreflight } from "./cloud.ts";
-import { diffHostFiles } from "./differences.ts";
-import { getHostRequirements, getPlannedSshAccess } from "../../program/hosts/existing.ts";
-import { inspectAppHosts } from "./applications.ts";
-import type { HostFinding } from "../../program/hosts/findings.ts";
-import { checkHosts } from "./checkHosts.ts";
-import { inspectHosts, inspectTakeover } from "./inspectHosts.ts";
-import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../shared/options.ts";
-import { printAndReturnExitCode } from "../runCommand.ts";
-import type { Subcommand } from "../subcommand.ts";
-import { findProjectFolder } from "../../clients/project.ts";
-import { hasCloud } from "../../core/base/machineSources.ts";
-import { type Stack } from "../../clients/pulumi/stack.ts";
-import { readDedicatedStack } from "../hosts/readDedicatedStack.ts";
-import { computeClusterChange } from "../../core/diff/change.ts";
-import { checkHostKeysRecorded } from "../../core/hosts/diff/dedicatedHosts.ts";
-import { inspectNewHosts } from "../../program/hosts/dedicated/inspectNewHosts.ts";
+import { readNodeFiles } from "../../core/push/readNodeFiles.ts";
+import { inspectNewHosts } from "../../program/hosts/dedicated/inspectHosts.ts";
 import { listHostLogins } from "../../program/hosts/dedicated/listHostLogins.ts";
+import { getHostRequirements, getPlannedSshAccess } from "../../program/hosts/existing.ts";
+import type { HostFinding } from "../../program/hosts/findings.ts";
+import { readDedicatedStack } from "../hosts/readDedicatedStack.ts";
+import { printAndReturnExitCode } from "../runCommand.ts";
+import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../shared/options.ts";
+import type { Subcommand } from "../subcommand.ts";
+import { inspectAppHosts } from "./applications.ts";
+import { checkHosts } from "./checkHosts.ts";
+import { diffHostFiles } from "./differences.ts";
+import { inspectHosts, inspectTakeover } from "./inspectHosts.ts";
 
 interface PreflightOptions extends StackSelection {
   json?: boolean;
@@ -124,4 +124,23 @@ function formatFindings(findings: readonly HostFinding[], hostCount: number, pac
   return [...lines, `Inspected ${hostCount} hosts and sent ${packetCount} test packets between them. ${result}`].join(
     "\n",
   );
+}
+
+/**
+ * Runs the preflight checks of an OpenStack stack through `pulumi preview`. Returns the report and the command's exit
+ * code.
+ */
+export async function runCloudPreflight(stack: Stack, subject = "cloud"): Promise<{ text: string; code: number }> {
+  const { code, stdout, stderr } = await stack.preview(["--json"]);
+  const { diagnostics = [] } = JSON.parse(stdout.startsWith("{") ? stdout : "{}") as {
+    diagnostics?: { severity: string; message: string }[];
+  };
+  const messages = diagnostics
+    .filter(({ severity }) => ["warning", "error"].includes(severity))
+    .map(({ message }) => message.trimEnd());
+  if (messages.some((each) => each.includes(REFUSAL_WARNING_PREFIX))) return { text: messages.join("\n"), code: 1 };
+  if (code === 0)
+    return { text: [...messages, `The ${subject} checks passed. You can run \`pulumi up\`.`].join("\n"), code };
+  const text = messages.join("\n") || stdout + stderr;
+  return { text, code: containsProblemReport(text) ? 1 : 2 };
 }

@@ -1,31 +1,32 @@
-import { interruptSignal } from "../../clients/process/interruption.ts";
-import type { Stack } from "../../clients/pulumi/stack.ts";
-import { ADOPTED_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata.ts";
 import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session.ts";
+import { interruptSignal } from "../../clients/process/interruption.ts";
 import { parseDeployedCluster, exportStackState } from "../../clients/pulumi/deployed.ts";
 import { previewUp } from "../../clients/pulumi/previewSteps.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
+import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
+import { ADOPTED_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata.ts";
 import {
-  REMOTE_COMMAND_TYPE,
-  INSTANCE_TYPE,
-  getUrnName,
   type ExportedDeployment,
+  getUrnName,
+  INSTANCE_TYPE,
+  REMOTE_COMMAND_TYPE,
   type StateResource,
 } from "../../core/state/resources.ts";
-import { acquireRecoveryLock, checkLockHolder, describeStackLock, parseStackLocks } from "./lock.ts";
 import { removeEmptyAttributesFiles } from "./backend.ts";
 import {
   assertStateMatchesCloud,
-  reconcileStateWithCloud,
-  hasNeverBooted,
+  createEmptyRecoveryPlan,
   describeRecoveryPlan,
+  hasNeverBooted,
   listUntrackedResources,
+  reconcileStateWithCloud,
+  type StateRecoveryPlan,
 } from "./decide.ts";
-import { readInventory } from "./inventory.ts";
+import { type CloudInventory, readInventory } from "./inventory.ts";
+import { acquireRecoveryLock, checkLockHolder, describeStackLock, parseStackLocks } from "./lock.ts";
 import { RESOURCE_MATCHERS } from "./match.ts";
-import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
-import { importCloudResourcesIntoState, MAX_RESOURCE_IMPORT_ROUNDS } from "./findInCloud.ts";
-import { addImportedResourcesToState } from "./state.ts";
 import { readSecretVersionsFromServers } from "./secretVersions.ts";
+import { addImportedResourcesToState } from "./state.ts";
 import { waitForServerBuilds, waitUntilServersDeleted, waitForPendingDeletes, waitForPendingVolumes } from "./wait.ts";
 
 /** The placeholder for an unknown value in a preview: `UnknownStringValue` in Pulumi's plugin protocol. */
@@ -276,4 +277,27 @@ function withoutSecrets({ inputs = {}, ...resource }: StateResource): StateResou
 
 function hasCloudResources({ resources = [], pending_operations: pending = [] }: ExportedDeployment): boolean {
   return [...resources, ...pending.map(({ resource }) => resource)].some(({ type }) => type.startsWith("openstack:"));
+}
+
+/**
+ * The maximum number of passes that import OpenStack resources into the Pulumi state. Each imported resource can
+ * identify others, so rebuilding a lost state takes up to six passes: network, subnet, router interface, port, server,
+ * volume attachment.
+ */
+export const MAX_RESOURCE_IMPORT_ROUNDS = 7;
+
+/** Imports into the Pulumi state every OpenStack resource that can be identified without the stack file. */
+export function importCloudResourcesIntoState(
+  before: ExportedDeployment,
+  cloud: CloudInventory,
+): { deployment: ExportedDeployment; decision: StateRecoveryPlan } {
+  let [deployment, last] = [before, createEmptyRecoveryPlan()];
+  const adopted: StateRecoveryPlan["adopted"] = [];
+  for (let round = 0; round < MAX_RESOURCE_IMPORT_ROUNDS; round++) {
+    last = reconcileStateWithCloud(deployment, cloud);
+    if (last.adopted.length === 0) break;
+    adopted.push(...last.adopted);
+    deployment = addImportedResourcesToState(deployment, last.adopted);
+  }
+  return { deployment, decision: { ...last, adopted } };
 }

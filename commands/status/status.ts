@@ -1,23 +1,24 @@
+import type { DeployedCluster, DeployedMachine } from "../../clients/pulumi/deployed.ts";
 import { buildShowDatabaseWriterCommand } from "../../clients/ssh/balancers/haproxyStats.ts";
-import { checkAcmeCertificates } from "../verify/checks/acme.ts";
-import { type LockHolder, parseLockHolder } from "../../clients/ssh/lock/lockSession.ts";
 import { holdsVip } from "../../clients/ssh/balancers/vipHolders.ts";
+import { type LockHolder, parseLockHolder } from "../../clients/ssh/lock/lockSession.ts";
 import type { SshClient } from "../../clients/ssh/sshClient.ts";
-import type { DeployedCluster } from "../../clients/pulumi/deployed.ts";
-import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
-import { findStoreOfServer, isWriterBackend } from "../../core/tiers/store/stores.ts";
-import { getCertificateExpiries } from "../verify/checks/certificates.ts";
-import { getLastTestRestores } from "../verify/checks/testRestores.ts";
-import { isMaster, type InspectedServer } from "../verify/checks/vrrp.ts";
-import { listWorkerStatuses, type WorkerStatus } from "../verify/checks/workers.ts";
-import { inspectServers, type UnreachableServer } from "../verify/gather/machine.ts";
-import { checkNfsMount, checkStorage } from "../verify/checks/storage.ts";
-import { STORAGE_SETTINGS_FILE } from "../../core/tiers/storage/storage.ts";
-import { formatDrbdState, summarizeStorageCluster } from "../verify/storageCluster.ts";
-import type { AlertStatus } from "../alerts/readAlerts.ts";
-import { type ClusterServerStatus, listServerStatuses } from "./listServerStatuses.ts";
-import { parseRecoveryGaps, type RecoveryGap } from "../backup/recoveryGaps.ts";
+import type { Role } from "../../core/plan/servers.ts";
 import { ServerFiles, filesOf } from "../../core/state/ServerFiles.ts";
+import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
+import { STORAGE_SETTINGS_FILE } from "../../core/tiers/storage/storage.ts";
+import { findStoreOfServer, isWriterBackend } from "../../core/tiers/store/stores.ts";
+import type { AlertStatus } from "../alerts/readAlerts.ts";
+import { parseRecoveryGaps, type RecoveryGap } from "../backup/recoveryGaps.ts";
+import { checkAcmeCertificates } from "../verify/checks/acme.ts";
+import { getCertificateExpiries } from "../verify/checks/certificates.ts";
+import { checkDaemons, SYSTEMD_ACTIVE_STATE } from "../verify/checks/daemons.ts";
+import { checkNfsMount, checkStorage } from "../verify/checks/storage.ts";
+import { getLastTestRestores } from "../verify/checks/testRestores.ts";
+import { type InspectedServer, isMaster } from "../verify/checks/vrrp.ts";
+import { checkWorkers, listWorkerStatuses, type WorkerStatus } from "../verify/checks/jobsAndWorkers.ts";
+import { inspectServers, type UnreachableServer } from "../verify/gather/machine.ts";
+import { formatDrbdState, summarizeStorageCluster } from "../verify/storageCluster.ts";
 
 /** The output of `ha-cluster status --json`, documented in docs/status.md. */
 export interface ClusterStatus {
@@ -244,4 +245,32 @@ function listBackups(inspectedServers: readonly InspectedServer[]): BackupStatus
     ...(backup.name === "database" && recoveryGaps.length > 0 && { recoveryGaps }),
     ...(backup.name in tested && { testedAt: tested[backup.name] }),
   }));
+}
+
+export interface ClusterServerStatus {
+  name: string;
+  role: Role;
+  /** The name of the store, if the server runs one. */
+  store?: string;
+  /** Null if the stack outputs don't list the server, which can happen after a failed `pulumi up`. */
+  datacenter: string | null;
+  /** Stopped daemons, crashing workers, and what the health check of a store or witness reports. */
+  problems: string[];
+}
+
+export function listServerStatuses(
+  machines: readonly DeployedMachine[],
+  inspections: readonly InspectedServer[],
+): ClusterServerStatus[] {
+  return machines.map((machine) => {
+    const { name, role, datacenter = null } = machine;
+    const store = findStoreOfServer(machine)?.title;
+    const facts = inspections.find((inspected) => inspected.machine.name === name)?.facts;
+    const stopped = (facts ? checkDaemons(machine, facts) : [])
+      .filter(({ expected }) => expected === SYSTEMD_ACTIVE_STATE)
+      .map(({ what, found }) => `${what} is not running (${found})`);
+    const workers = (facts ? checkWorkers({ machine, facts }) : []).map(({ what, found }) => `${what} is ${found}`);
+    const problems = [...stopped, ...workers, ...(facts?.storeProblems ?? [])];
+    return { name, role, ...(store && { store }), datacenter, problems };
+  });
 }

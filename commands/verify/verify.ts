@@ -6,9 +6,8 @@ import type { Stack } from "../../clients/pulumi/stack.ts";
 import { WrongCloudError } from "../recover/decide.ts";
 import { listPendingRecoverySteps } from "../recover/advice.ts";
 import { checkBackups } from "./checks/backups.ts";
-import { checkJobConnections, checkLastJobRuns } from "./checks/jobs.ts";
-import { checkSingletonWorkers, checkWorkers } from "./checks/workers.ts";
-import { checkPages, checkUrlResponses, findCertificateForUrl } from "./checks/endpoints.ts";
+import { checkJobConnections, checkLastJobRuns, checkSingletonWorkers, checkWorkers } from "./checks/jobsAndWorkers.ts";
+import { checkPages, checkUrlResponses, checkVipPorts, findCertificateForUrl } from "./checks/endpoints.ts";
 import { checkAntiAffinity, checkBootVolumeZones } from "./checks/placement.ts";
 import { checkPrimaryKeys, checkSchemas } from "./checks/tables.ts";
 import { checkTestRestores } from "./checks/testRestores.ts";
@@ -76,7 +75,6 @@ import { BOOT_VOLUME_METADATA_KEYS } from "../../core/plan/serverMetadata.ts";
 import { type UrlProbeResult, probeUrl, probeUrlFromBalancer, lacksLocalRoute } from "./gather/endpoints.ts";
 import { readCloudDrift } from "./gather/readCloudDrift.ts";
 import { probeVipPorts, type VipPortProbe } from "./gather/vipPorts.ts";
-import { checkVipPorts } from "./checks/vipPorts.ts";
 
 /** Everything observed about the cluster. A query that failed is represented by its error. */
 export interface ClusterObservations {

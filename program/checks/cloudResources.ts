@@ -1,15 +1,17 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
+import { Nova } from "../../clients/openstack/nova.ts";
+import type { CloudSession } from "../../clients/openstack/session.ts";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
+import { formatNameList } from "../../core/config/schema/messages.ts";
 import { type Change, type CloudFacts, managedServers, type OperatorOverrides } from "../../core/diff/change.ts";
 import { configKeyForImage, configKeyForServer } from "../../core/diff/checks/machines.ts";
 import { configKeyForAvailabilityZone } from "../../core/diff/checks/zones.ts";
-import type { Deployed } from "../../core/state/deployed.ts";
-import { firstProblemPerPath, type Problem } from "../../core/config/problems.ts";
-import { formatNameList } from "../../core/config/schema/messages.ts";
+import type { MatchedServers, PlannedAndDeployedServer } from "../../core/diff/matched.ts";
 import type { Plan, PlannedServer } from "../../core/plan/plan.ts";
-import type { CloudSession } from "../../clients/openstack/session.ts";
-import { Nova } from "../../clients/openstack/nova.ts";
+import type { Deployed } from "../../core/state/deployed.ts";
 import { checkSubnetExists } from "../cloud/portAddresses.ts";
+import { lookupOptions, providerErrorMessage } from "../cloud/provider.ts";
 import { checkDebianLimits } from "./checkDebianLimits.ts";
 import { checkNewServerImages } from "./checkNewServerImages.ts";
 import { checkAppProcessesFitMemory, checkFlavors } from "./flavors.ts";
@@ -17,8 +19,6 @@ import { findImageId, checkImageOsReleases } from "./images.ts";
 import { checkQuotas } from "./quota.ts";
 import { checkTakenAddresses } from "./takenAddresses.ts";
 import { checkCinderVolumes } from "./volumes.ts";
-import { lookupOptions, providerErrorMessage } from "../cloud/provider.ts";
-import type { MatchedServers, PlannedAndDeployedServer } from "../../core/diff/matched.ts";
 
 /* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 
@@ -215,4 +215,40 @@ async function queryNovaServer(id: string): Promise<openstack.compute.GetInstanc
   } catch (error) {
     return providerErrorMessage(error);
   }
+}
+
+/**
+ * Decides whether to enable port security on the cluster's networks, and checks it on the provider's. A new port
+ * inherits the setting from its network, and without it Neutron refuses security groups and allowed address pairs.
+ */
+export async function queryPortSecurity(
+  plan: Plan,
+  { servers, serversWithoutInstance }: Deployed,
+  openSession: () => Promise<CloudSession>,
+): Promise<{ enablesPortSecurity: boolean; problems: Problem[] }> {
+  const { network, routed } = plan.external;
+  // A retry counts too, because the failed run may have left a network without port security.
+  const isFirstDeployment = servers.length === 0;
+  const withPorts = [...serversWithoutInstance, ...servers.map(({ id }) => id)];
+  const addsProviderPort = !routed && plan.loadBalancers.some(({ id }) => !withPorts.includes(id));
+  const isRelevant = plan.source === "openstack" && (isFirstDeployment || addsProviderPort);
+  // Other checks report a failed login and a missing network.
+  const isEnabled = isRelevant ? await readPortSecurity(network, openSession).catch(() => undefined) : undefined;
+  const problem = {
+    path: "external.network",
+    cause: `network ${network} has port security disabled, so Neutron would refuse the load balancers' security groups and allowed address pairs`,
+    hint: `ask its owner to enable it (\`openstack network set --enable-port-security\`)${isFirstDeployment ? ", or use `external.routed` (docs/routed-network.md)" : ""}`,
+  };
+  return {
+    enablesPortSecurity: isFirstDeployment && isEnabled !== undefined,
+    problems: addsProviderPort && isEnabled === false ? [problem] : [],
+  };
+}
+
+/** Returns undefined if Neutron lacks the port-security extension. It then rejects requests that have the attribute. */
+async function readPortSecurity(name: string, openSession: () => Promise<CloudSession>): Promise<boolean | undefined> {
+  const session = await openSession();
+  const path = `v2.0/networks?name=${encodeURIComponent(name)}`;
+  const { networks } = await session.read<{ networks: { port_security_enabled?: boolean }[] }>("network", path);
+  return networks[0]?.port_security_enabled;
 }

@@ -1,6 +1,5 @@
 import type { Role } from "../../../core/plan/servers.ts";
-import type { ClusterServerStatus } from "../listServerStatuses.ts";
-import { type ClusterStatus, isBackendServerUp } from "../status.ts";
+import { type ClusterServerStatus, type ClusterStatus, isBackendServerUp } from "../status.ts";
 
 /** How a server appears on the page. */
 export interface ServerTile extends ClusterServerStatus {

@@ -10,7 +10,7 @@ import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected.ts";
 import { type Finding, createRedeployFinding } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import type { MachineFacts, SystemdUnitStatus } from "../gather/facts.ts";
-import { isSingletonWorker } from "./workers.ts";
+import { isSingletonWorker } from "./jobsAndWorkers.ts";
 import { findStoreOfServer } from "../../../core/tiers/store/stores.ts";
 import { detectWitnessDaemon } from "../../../core/tiers/database/witness.ts";
 import { HAPROXY_AGENT_DAEMON } from "../../../core/tiers/app/agent.ts";

@@ -13,8 +13,7 @@ import { checkSshAgent } from "../../checks/sshAgent.ts";
 import type { LoadedStack } from "../../loadStack.ts";
 import type { RunOptions } from "../../options.ts";
 import { failOnProblems, failUnlessPreview, logWarnings } from "../../report.ts";
-import { checkDepartingHosts, findRunningHosts } from "./inspectDepartingHosts.ts";
-import { inspectNewHosts } from "./inspectNewHosts.ts";
+import { checkDepartingHosts, findRunningHosts, inspectNewHosts } from "./inspectHosts.ts";
 import { listDeployedHostLogins, listHostLogins } from "./listHostLogins.ts";
 import { type Deployed } from "../../../core/state/deployed.ts";
 

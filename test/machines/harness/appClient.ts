@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../commands/runCommand.ts";
 import type { AppServerAccess } from "../../../commands/shared/appServers.ts";
-import { execInApp } from "../../../commands/exec/execInApp.ts";
+import { execInApp } from "../../../commands/exec/command.ts";
 import { printAppLogs } from "../../../commands/logs/printAppLogs.ts";
 import { type AccessLogOptions, printAccessLogs } from "../../../commands/logs/accessLogs.ts";
 

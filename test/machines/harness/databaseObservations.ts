@@ -1,6 +1,6 @@
 import { until } from "../../../clients/process/poll.ts";
 import type { DatabaseEngine } from "../../../core/tiers/database/engine.ts";
-import { readSlowQueries } from "../../../commands/logs/printSlowQueries.ts";
+import { readSlowQueries } from "../../../commands/logs/printAppLogs.ts";
 import { assertDone } from "./databases.ts";
 import type { Machine } from "./machine.ts";
 import type { TestDatabaseCluster } from "./rendered-databases.ts";

@@ -1,7 +1,7 @@
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import { checkDaemons } from "../../../commands/verify/checks/daemons.ts";
 import type { InspectedServer } from "../../../commands/verify/checks/vrrp.ts";
-import { checkSingletonWorkers, checkWorkers } from "../../../commands/verify/checks/workers.ts";
+import { checkSingletonWorkers, checkWorkers } from "../../../commands/verify/checks/jobsAndWorkers.ts";
 import { parseMachineFacts } from "../../../commands/verify/gather/facts.ts";
 import { buildInspectionScript } from "../../../commands/verify/gather/machine.ts";
 import type { DeploySite } from "../harness/deploySite.ts";

@@ -9,7 +9,7 @@ import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderAppServerFiles } from "../../../core/tiers/app/render/server.ts";
 import type { AppOptions } from "../../../core/tiers/app/options.ts";
 import { checkDaemons } from "../../../commands/verify/checks/daemons.ts";
-import { checkJobConnections, checkLastJobRuns } from "../../../commands/verify/checks/jobs.ts";
+import { checkJobConnections, checkLastJobRuns } from "../../../commands/verify/checks/jobsAndWorkers.ts";
 import { checkFailedSystemdUnits } from "../../../commands/verify/checks/system.ts";
 import { parseMachineFacts } from "../../../commands/verify/gather/facts.ts";
 import { buildInspectionScript } from "../../../commands/verify/gather/machine.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { until } from "../../../clients/process/poll.ts";
-import { listWorkerStatuses } from "../../../commands/verify/checks/workers.ts";
+import { listWorkerStatuses } from "../../../commands/verify/checks/jobsAndWorkers.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { BALANCER_ADDRESSES } from "../harness/apps.ts";

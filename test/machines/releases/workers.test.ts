@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { ExecResult } from "../../../clients/process/exec.ts";
 import { until } from "../../../clients/process/poll.ts";
-import { listServerStatuses } from "../../../commands/status/listServerStatuses.ts";
+import { listServerStatuses } from "../../../commands/status/status.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import { DeploySite } from "../harness/deploySite.ts";
 import { RENDERED_VIPS } from "../harness/rendered.ts";

@@ -9,7 +9,7 @@ import { readSshTimeout } from "../../../../clients/ssh/sshTimeout.ts";
 import { withSshAgent } from "../../../../clients/ssh/withSshAgent.ts";
 import ssh2 from "ssh2";
 import { execOrThrow } from "../../../../clients/process/exec.ts";
-import { execInApp } from "../../../../commands/exec/execInApp.ts";
+import { execInApp } from "../../../../commands/exec/command.ts";
 import { printAppLogs } from "../../../../commands/logs/printAppLogs.ts";
 import { printAccessLogs } from "../../../../commands/logs/accessLogs.ts";
 

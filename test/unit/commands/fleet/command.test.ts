@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { type FleetCommandOptions, runFleetCommand } from "../../../../commands/fleet/command.ts";
+import { type FleetCommandOptions, runFleetCommand, selectStacks } from "../../../../commands/fleet/command.ts";
 import { formatFleetRows, STATUS_COLUMNS } from "../../../../commands/fleet/formatFleetRows.ts";
 import { PACKAGE_ROOT } from "../../../../clients/project.ts";
 import { HEALTHY_STATUS, stubFleet } from "../../../../dev/harness/stubFleet.ts";
@@ -11,7 +11,6 @@ import { FleetMember } from "../../../../commands/fleet/fleetMember.ts";
 import { pulumiChange } from "../../../../commands/fleet/changes.ts";
 import { type StatusJson, summarizeMemberStatus } from "../../../../commands/fleet/inspectMember.ts";
 import { rollOutInWaves } from "../../../../commands/fleet/rollOutInWaves.ts";
-import { selectStacks } from "../../../../commands/fleet/selectStacks.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
 function openFleet(t: TestContext, stacks: string[]) {

@@ -3,8 +3,7 @@ import { test } from "node:test";
 import type { HostRequirements, ExpectedLoadBalancer } from "../../../../program/hosts/expected.ts";
 import { type HostFacts, parseHostFacts, parseVrrpCapture } from "../../../../program/hosts/facts.ts";
 import { checkHosts } from "../../../../commands/preflight/checkHosts.ts";
-import { planTestPackets } from "../../../../commands/preflight/packets.ts";
-import type { HostInspection } from "../../../../commands/preflight/inspectHosts.ts";
+import { type HostInspection, planTestPackets } from "../../../../commands/preflight/inspectHosts.ts";
 
 function host(number: number): ExpectedLoadBalancer {
   return {

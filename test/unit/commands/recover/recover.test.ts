@@ -9,7 +9,7 @@ import {
 } from "../../../../commands/recover/decide.ts";
 import type { CloudInventory } from "../../../../commands/recover/inventory.ts";
 import { RESOURCE_MATCHERS } from "../../../../commands/recover/match.ts";
-import { importCloudResourcesIntoState } from "../../../../commands/recover/findInCloud.ts";
+import { importCloudResourcesIntoState } from "../../../../commands/recover/run.ts";
 import { addImportedResourcesToState } from "../../../../commands/recover/state.ts";
 import {
   simulateInterruptedRun,

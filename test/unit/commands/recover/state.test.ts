@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { describe, test } from "node:test";
 import { INCOMPLETE_RECOVERY_MARKER } from "../../../../core/plan/serverMetadata.ts";
 import { assertStateMatchesCloud } from "../../../../commands/recover/decide.ts";
-import { importCloudResourcesIntoState } from "../../../../commands/recover/findInCloud.ts";
+import { importCloudResourcesIntoState } from "../../../../commands/recover/run.ts";
 import { addImportedResourcesToState } from "../../../../commands/recover/state.ts";
 import { simulateInterruptedRun, emptyInventory, urnOf } from "./interruptedRun.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";

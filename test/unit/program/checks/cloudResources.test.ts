@@ -1,19 +1,23 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
+import type { CloudSession } from "../../../../clients/openstack/session.ts";
 import type { Problem } from "../../../../core/config/problems.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
+import { parseDeployedState } from "../../../../core/state/parseState.ts";
+import type { StateResource } from "../../../../core/state/resources.ts";
+import { queryPortSecurity } from "../../../../program/checks/cloudResources.ts";
 import {
   BOOKWORM,
   cloud,
-  setMockImages,
+  defaultClusterState,
+  findCloudProblems,
   installCloudMocks,
   problemPaths,
-  vipPortResource,
-  findCloudProblems,
-  defaultClusterState,
+  setMockImages,
   SUBNETS,
   TRIXIE,
+  vipPortResource,
 } from "../../../support/mockCloud.ts";
 import { dualStack, specOf } from "../../../support/specs.ts";
 import { stateOf } from "../../../support/state.ts";
@@ -274,4 +278,26 @@ test("PostgreSQL starts an upgrade with one server, and Redis with any number, b
   assert.deepEqual(await refused(["db-dc2", "db-dc1"], begun), []);
   const lost = state.filter(({ urn }) => !/::redis-dc2(-config|-scripts)?$/.test(urn));
   assert.deepEqual(await refused([], lost), ["stores.redis.image"]);
+});
+
+const NOTHING = { enablesPortSecurity: false, problems: [] };
+
+function query(state: StateResource[], network: object) {
+  const session = { read: () => Promise.resolve({ networks: [network] }) } as unknown as CloudSession;
+  return queryPortSecurity(createPlan(specOf(dualStack())), parseDeployedState(state), () => Promise.resolve(session));
+}
+
+test("a new cluster enables port security only if Neutron has the extension", async () => {
+  assert.deepEqual(await query([], { port_security_enabled: true }), { enablesPortSecurity: true, problems: [] });
+  assert.deepEqual(await query([], {}), NOTHING);
+});
+
+test("a deployed cluster keeps its networks, and needs the provider's port security only for a new port", async () => {
+  const [state, network] = [defaultClusterState(), { port_security_enabled: false }];
+  assert.deepEqual(await query(state, network), NOTHING);
+  const { enablesPortSecurity, problems } = await query(
+    state.filter(({ urn }) => !urn.includes("lb-dc3")),
+    network,
+  );
+  assert.deepEqual([enablesPortSecurity, problemPaths(problems)], [false, ["external.network"]]);
 });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { REFUSAL_WARNING_PREFIX } from "../../../../core/diff/checkOverwrite.ts";
 import { formatProblems } from "../../../../core/config/problems.ts";
 import type { Stack } from "../../../../clients/pulumi/stack.ts";
-import { runCloudPreflight } from "../../../../commands/preflight/cloud.ts";
+import { runCloudPreflight } from "../../../../commands/preflight/command.ts";
 
 async function exitCodeAfter(code: number, severity: string, message: string): Promise<number> {
   const stdout = JSON.stringify({ diagnostics: [{ severity, message }] });

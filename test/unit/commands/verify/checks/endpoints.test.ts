@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import type { DeployedMachine } from "../../../../../clients/pulumi/deployed.ts";
-import { checkVipPorts } from "../../../../../commands/verify/checks/vipPorts.ts";
+import { checkVipPorts } from "../../../../../commands/verify/checks/endpoints.ts";
 import { probeVipPorts } from "../../../../../commands/verify/gather/vipPorts.ts";
 import { getVerifyExitCode } from "../../../../../commands/verify/report.ts";
 
