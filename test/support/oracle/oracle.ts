@@ -8,9 +8,8 @@ import { assertTimers } from "./timers.ts";
 import { assertVrrp } from "./vrrp.ts";
 
 /**
- * Asserts that a plan does what its stack file asks for, and that the rendered files do what the plan says. The
- * expectations are derived from the spec, without the planner's code. A failure is a bug in ha-cluster, so whatever a
- * user can get wrong needs a check in the product instead.
+ * Asserts that a plan does what its stack file asks for, and that the rendered files do what the plan says. A failure
+ * is a bug in ha-cluster: whatever a user can get wrong needs a check in the product instead.
  */
 export function assertPlanFollowsSpec(spec: Spec, plan: Plan = createPlan(spec)): void {
   for (const key of ["external", "internal", "vips"] as const) assert.deepEqual(plan[key], spec[key]);
