@@ -68,6 +68,7 @@ export default tseslint.config(
       "@typescript-eslint/no-unsafe-never": "off",
       // Declarations state their types, even where tsc could infer them.
       "@typescript-eslint/no-unnecessary-type-annotations": "off",
+      "@typescript-eslint/no-unused-vars": ["error", { ignoreUsingDeclarations: true }],
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
     },
   },

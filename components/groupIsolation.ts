@@ -97,8 +97,7 @@ export class GroupIsolation {
   }
 
   private failureOf(chain: string): PromiseWithResolvers<void> {
-    if (!this.failures.has(chain)) this.failures.set(chain, Promise.withResolvers<void>());
-    return this.failures.get(chain)!;
+    return this.failures.getOrInsertComputed(chain, () => Promise.withResolvers());
   }
 
   /** If the failed resource updates an application server, waits until the other groups finish or Pulumi is idle. */

@@ -37,9 +37,10 @@ export async function pollFor<T>(
   seconds: number,
   intervalMs = 1000,
 ): Promise<T> {
-  for (const deadline = Date.now() + seconds * 1000; ; await sleep(intervalMs)) {
+  for (const deadline = Date.now() + seconds * 1000; ;) {
     const result = await poll();
     if (isAccepted(result) || Date.now() >= deadline) return result;
+    await sleep(intervalMs);
   }
 }
 

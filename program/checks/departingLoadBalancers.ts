@@ -1,4 +1,3 @@
-import { connect } from "node:net";
 import { tryConnect } from "../../clients/tryConnect.ts";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
 import type { Change } from "../../core/diff/change.ts";

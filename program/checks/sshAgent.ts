@@ -1,4 +1,3 @@
-import { connect } from "node:net";
 import { tryConnect } from "../../clients/tryConnect.ts";
 import type { Problem } from "../../core/config/problems.ts";
 

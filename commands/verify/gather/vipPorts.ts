@@ -1,6 +1,5 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { connect } from "node:net";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import { tryConnect } from "../../../clients/tryConnect.ts";
 import { SERVER_SCRIPTS_DIR } from "../../../core/base/file.ts";

@@ -1,8 +1,7 @@
-import { join } from "node:path";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import "./block-network.cjs";
-import { type Config, ROOT, type StateResource } from "./released.ts";
+import { type Config, type StateResource } from "./released.ts";
 import { engineConfig, type Sandbox } from "./sandbox.ts";
 
 interface ProgramRun {
