@@ -68,7 +68,8 @@ export class Nova {
    * was saved.
    */
   async findServerStatus(server: string, name: string): Promise<string | undefined> {
-    return ((await this.find(server)) ?? (await this.servers()).find((each) => each.name === name))?.status;
+    const status = await this.status(server).catch(ignoreNotFound);
+    return status ?? (await this.servers()).find((each) => each.name === name)?.status;
   }
 
   /** Returns those of the servers that no longer exist, or whose flavor was deleted or withdrawn from the project. */
