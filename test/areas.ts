@@ -63,8 +63,10 @@ export const RELEASE_AREAS: Record<string, Area> = {
     minutes: {
       machines: 3,
       "machines/access": 4,
-      "machines/backups": 6,
+      "machines/backups/galera-backups": 9,
+      "machines/backups/postgresql-backups": 6,
       "machines/containers": 7,
+      "machines/debian-13/app-small-tmp": 1,
       "machines/debian-13/galera-upgrade": 10,
       "machines/debian-13/postgresql-upgrade": 14,
       "machines/faults": 5,
@@ -73,8 +75,12 @@ export const RELEASE_AREAS: Record<string, Area> = {
       "machines/galera/galera-faults": 8,
       "machines/galera/galera-missing-node": 7,
       "machines/galera/galera-tls": 9,
+      "machines/imports/archives": 1,
+      "machines/imports/galera-import": 5,
       "machines/latest-upgrade": 8,
       "machines/load-balancers": 2,
+      "machines/monitoring": 2.5,
+      "machines/operations": 2.5,
       "machines/physical-backups": 9,
       "machines/physical-backups/galera-single-server": 4,
       "machines/physical-backups/postgresql-single-server": 3,
@@ -82,13 +88,14 @@ export const RELEASE_AREAS: Record<string, Area> = {
       "machines/postgresql/postgresql": 12,
       "machines/postgresql/postgresql-faults": 8,
       "machines/postgresql/postgresql-tls": 7,
+      "machines/releases": 2.5,
       "machines/releases/jobs": 13,
       "machines/releases/singleton-workers": 7,
       "machines/serving": 4,
       "machines/serving/php-sessions": 8,
       "machines/serving/runtimes": 15,
       "machines/store-backups": 6,
-      "machines/witness": 14,
+      "machines/witness": 10,
     },
   },
   tools: {
@@ -126,11 +133,11 @@ export const LONG_AREAS: Record<string, Area> = {
     minutes: { "cloud/bare-image": 8 },
   },
   openstack: {
-    guards: "interrupted runs, an outdated state, a retired flavor and the move to another external network",
-    minutes: { "cloud/openstack": 8 },
+    guards: "interrupted runs, an outdated state and a retired flavor",
+    minutes: { "cloud/openstack/older-state": 10, "cloud/openstack/retired-flavor": 4 },
   },
   monitoring: { guards: "the metrics and alerts of a whole cluster", minutes: { "cloud/monitoring": 9 } },
-  fleet: { guards: "one rollout across three customers", minutes: { "cloud/fleet": 17 } },
+  fleet: { guards: "one rollout across two customers", minutes: { "cloud/fleet": 10 } },
   "storage-faults": {
     guards: "hung and full volumes, partitions, a split brain, and the storage on the disks of dedicated hosts",
     minutes: {
@@ -141,7 +148,7 @@ export const LONG_AREAS: Record<string, Area> = {
   },
   "stock-image": {
     guards: "Debian's own cloud image and boot volumes, on emulated servers",
-    minutes: { "cloud/stock-image": 28 },
+    minutes: { "cloud/stock-image": 24 },
   },
 };
 

@@ -222,19 +222,24 @@ export function releaseSuite(parallel: number): Suite {
   const propertyTests = [...testFiles("unit", { recursive: true }), ...testFiles("daemons/pulumi")].filter((path) =>
     readFileSync(join(import.meta.dirname, "..", path), "utf8").includes("support/randomCases"),
   );
-  const randomCases = { ...nodePart("tools: random cases", ...propertyTests), env: { HA_CLUSTER_CASE_FACTOR: "10" } };
-  const labTests: SuitePart = {
-    name: "tools: lab",
-    command: ["dev/lab/test.sh", "cloud"],
-    count: "pytest",
-    testFiles: [],
-  };
+  others.push(
+    // Together, they could take longer than one step of a run with a time limit.
+    ...[1, 2, 3, 4].map((share) => ({
+      ...nodePart(`tools: random cases ${share}`, ...propertyTests.filter((_, index) => index % 4 === share - 1)),
+      env: { HA_CLUSTER_CASE_FACTOR: "10" },
+      minutes: 5,
+    })),
+    {
+      name: "tools: lab",
+      command: ["dev/lab/test.sh", "cloud"],
+      count: "pytest",
+      testFiles: [],
+      cluster: "tools",
+      minutes: 8,
+    },
+  );
   return [
     [{ parts: areaParts(JOURNEYS).map((part) => ({ ...part, isJourneyStep: true })) }],
-    [
-      { parts: [{ ...labTests, cluster: "tools", minutes: 8 }] },
-      { parts: [atLowPriority({ ...randomCases, minutes: 10 })] },
-    ],
     [{ parts: others.filter(usesCloud) }, machineQueue(others, parallel)],
   ];
 }

@@ -1,4 +1,3 @@
-import { exec } from "../../clients/process/exec.ts";
 import type { Lab } from "./lab/lab.ts";
 
 export interface CurlResponse {
@@ -27,13 +26,6 @@ export interface HttpOptions {
 /** Sends one request with curl from the lab cloud's client network namespace, which simulates the internet. */
 export async function requestFromClient(lab: Lab, url: string, options: HttpOptions = {}): Promise<CurlResponse> {
   const { code, stdout, stderr } = await lab.runInClientNamespace("curl", ...curlArguments(url, options));
-  if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);
-  return parseCurlOutput(stdout);
-}
-
-/** Sends one request with curl from the machine that runs the lab cloud and routes its external network. */
-export async function requestFromLabHost(url: string, options: HttpOptions = {}): Promise<CurlResponse> {
-  const { code, stdout, stderr } = await exec("curl", curlArguments(url, options));
   if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);
   return parseCurlOutput(stdout);
 }

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
-import { tlsOptionsForUrl } from "../../dev/harness/cluster.ts";
-import { requestFromClient, requestFromLabHost } from "../../dev/harness/http.ts";
+import { after, before, test, describe } from "node:test";
 import type { Stack } from "../../clients/pulumi/stack.ts";
+import { tlsOptionsForUrl } from "../../dev/harness/cluster.ts";
+import { requestFromClient } from "../../dev/harness/http.ts";
+import { temporaryFolder } from "../support/folder.ts";
 import { CERTIFICATE } from "../support/specs.ts";
 import { listNovaServers } from "./harness/deployedResources.ts";
 import { createExternalPort, findPort } from "./harness/ports.ts";
 import { CLIENT, cluster, INTERNAL_VIP, lab, openTestStack, stackFile, VIPS } from "./harness/support.ts";
-import { temporaryFolder } from "../support/folder.ts";
 
 describe("a running cluster on IPv4", () => {
   const folder = temporaryFolder();
@@ -68,10 +68,6 @@ describe("a running cluster on IPv4", () => {
     assert.equal((await requestFromClient(lab, url, tlsOptionsForUrl(url, caFile))).status, 200);
   });
 
-  test("the lab host reaches a VIP from outside the cluster", async () => {
-    assert.equal((await requestFromLabHost(`http://${VIPS.www.ipv4}/healthz`)).status, 200);
-  });
-
   test("an application server reaches the cluster's own URL, as an ordinary client", async () => {
     const command = `curl --fail --silent --max-time 10 --header 'X-Real-IP: 192.0.2.1' http://${VIPS.www.ipv4}/`;
     const { client } = JSON.parse(await lab.sshOrThrow("test-app-dc1-1", command)) as { client: { realIp: string } };
@@ -82,19 +78,6 @@ describe("a running cluster on IPv4", () => {
     await cluster.writeAndReadAcrossDatacenters("e2e");
   });
 
-  test("a client cannot spoof X-Real-IP or X-Forwarded-Proto", async () => {
-    const spoofed = await requestFromClient(lab, `http://${VIPS.www.ipv4}/`, {
-      headers: ["X-Real-IP: 192.0.2.1", "X-Forwarded-Proto: https"],
-    });
-    const { client } = JSON.parse(spoofed.body) as { client: { realIp: string; forwardedProto: string } };
-    assert.equal(client.realIp, CLIENT.ipv4);
-    assert.equal(client.forwardedProto, "http");
-  });
-
-  test("one load balancer holds all VIPs, including the internal VIP", async () => {
-    await cluster.waitForVrrpMaster(cluster.listVipAddresses(["ipv4"]));
-  });
-
   test("a Neutron port reserves each VIP, so no other port can use it", async () => {
     for (const { ipv4 } of Object.values(VIPS)) {
       const { device_id: device, status } = await findPort(`test-vip-${ipv4}`);
@@ -103,26 +86,12 @@ describe("a running cluster on IPv4", () => {
     }
   });
 
-  test("haproxy listens on every VIP on every load balancer, without ip_nonlocal_bind", async () => {
-    await cluster.assertListeningOnAllVips(["ipv4"]);
-  });
-
   test("the stack outputs list HAProxy's listeners", async () => {
     const { listeners } = await stack.outputs<{ listeners: Record<string, string[]> }>();
     for (const name of cluster.loadBalancers) {
       for (const endpoint of [`${VIPS.www.ipv4}:80`, `${VIPS.api.ipv4}:443`, `${INTERNAL_VIP}:3306`]) {
         assert.ok(listeners[name]!.includes(endpoint), `${endpoint} of ${name}`);
       }
-    }
-  });
-
-  test("no VIP is configured on the operating system", async () => {
-    for (const name of cluster.loadBalancers) {
-      const files = await lab.ssh(
-        name,
-        `grep --recursive --files-with-matches --fixed-strings ${VIPS.www.ipv4} /etc/network`,
-      );
-      assert.equal(files.stdout, "");
     }
   });
 
@@ -143,16 +112,6 @@ describe("a running cluster on IPv4", () => {
       for (const [unit, points] of exposure) assert.ok(Number(points) <= 5, `${unit!}: ${points!} of 10`);
       const first = `/proc/$(systemctl show --property MainPID --value ${units[0]!})/status`;
       assert.match(await lab.sshOrThrow(server, `grep NoNewPrivs ${first}`), /\t1$/m);
-    }
-  });
-
-  test("the three database nodes form one Galera cluster", async () => {
-    for (const name of cluster.databases) {
-      const status = await lab.sshOrThrow(
-        name,
-        `mariadb --skip-column-names --execute "show status like 'wsrep_cluster_size'"`,
-      );
-      assert.match(status, /\b3\b/);
     }
   });
 

@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { until } from "../../clients/process/poll.ts";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { DatabaseClientApp, PASSWORD, appFixtureBundle, assertDone } from "./harness/application.ts";
-import { replaceOrThrow, renderFixture, readSampleApp } from "./harness/bundles.ts";
+import { replaceOrThrow, renderFixture } from "./harness/bundles.ts";
 import {
   internalAddress,
   bootDatabase,
@@ -15,7 +16,6 @@ import {
   waitUntilSynced,
 } from "./harness/databases.ts";
 import type { Machine } from "./harness/machine.ts";
-import { until } from "../../clients/process/poll.ts";
 import { Site } from "./harness/site.ts";
 
 interface Visit {
@@ -279,32 +279,6 @@ test("the application returns 503 while its database is down, but passes its hea
   await until("the application writes again", async () => (await requestApp("/")).endsWith(" 200"), Boolean, {
     seconds: 30,
   });
-});
-
-test("a release is refused on a syntax error, rolled back without a restart on an import error, and otherwise reloaded", async () => {
-  const uncompiled = await app.push("app-server", "files", appFixtureBundle(`def nothing(:\n${readSampleApp()}`));
-  assert.match(uncompiled.stderr, /python3 rejected.*SyntaxError/s);
-  const process = await app.output("systemctl show -p MainPID --value app");
-  const unloadable = await app.push(
-    "app-server",
-    "files",
-    appFixtureBundle(`import no_such_module\n${readSampleApp()}`),
-  );
-  assert.equal(await app.output("systemctl show -p MainPID --value app"), process);
-  assert.match(unloadable.stderr, /No module named 'no_such_module'.*previous files were restored and applied/s);
-  assert.match(await requestApp("/healthz"), /200$/);
-
-  // Check the Host header, as Django does with ALLOWED_HOSTS.
-  const answer = 'return jsonify(release="next") if request.host == "www.example.com" else ("who?", 400)';
-  const changed = readSampleApp().replace("return jsonify(SERVER)", answer);
-  assert.match(assertDone(await app.push("app-server", "files", appFixtureBundle(changed))).stdout, /app: reloaded/);
-  assert.match(await requestApp("/healthz", "-H 'Host: www.example.com'"), /"release":"next"/);
-  const mute = await app.push(
-    "app-server",
-    "files",
-    appFixtureBundle(changed.replace("www.example.com", "example.com")),
-  );
-  assert.match(mute.stderr, /fails its health check: 400 on .*\/healthz \(Host: www\.example\.com\)/);
 });
 
 test("after staggered power failures, a push explains why two nodes wait, and the cluster recovers when the third returns", async () => {

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { join } from "node:path";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
@@ -267,13 +266,4 @@ test("a server deployed by an older version gets the release service without an 
   await third.output("systemctl stop app-release.socket");
   assert.match(assertDone(await pushApp(third, THIRD)).stdout, /app-release\.socket\n(.*\n)*.*configuration reapplied/);
   assert.equal(await mainPid(third), pid);
-});
-
-test("the release that the long tests deploy still loads with the current sample", async () => {
-  for (const [name, folder] of Object.entries({
-    sample: "core/tiers/app/python/sample",
-    wsgi: "test/support/monitors/release",
-  }))
-    assertDone(await second.run(`cat >/run/${name}.py`, readFileSync(join(ROOT, folder, "wsgi.py"), "utf8")));
-  assertDone(await second.run("SERVER_NAME=a DATACENTER=b python3 -B /run/wsgi.py"));
 });

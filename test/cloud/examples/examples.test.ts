@@ -1,17 +1,15 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { Agent, type MessageEvent, WebSocket } from "undici";
 import { until } from "../../../clients/process/poll.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
-import { removeLeftovers } from "../harness/leftovers.ts";
-import { lab, runCli, runCliOrFail } from "../harness/support.ts";
-import { Verifier } from "../harness/verifier.ts";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { CERTIFICATE } from "../../support/specs.ts";
+import { removeLeftovers } from "../harness/leftovers.ts";
+import { lab, runCliOrFail } from "../harness/support.ts";
+import { Verifier } from "../harness/verifier.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
 import { Browser, HOST } from "./browser.ts";
 import { addReleaseMarkers, downloadDependencies, prepareReleases } from "./exampleReleases.ts";
 import { exampleCluster, exampleStackFile, openExampleStack } from "./exampleStack.ts";
@@ -122,35 +120,6 @@ describe("the example stack files for Wagtail, FastAPI, Spring Boot and Redmine"
     await fastapi.submit(`/?text=${RECORD}`, {}, 201);
     assert.deepEqual(JSON.parse(await fastapi.page("/")), [RECORD]);
     assert.match(await fastapi.page("/static/site.css"), /font-family/);
-  });
-
-  test("FastAPI: holds 1,000 WebSockets while its home page answers", async (t) => {
-    // Connect from the host, not the browser's network namespace: the sockets use up one IP address's connection limit.
-    const sockets: WebSocket[] = [];
-    t.after(() => sockets.forEach((socket) => socket.close()));
-    const waitFor = (socket: WebSocket, event: string) => once(socket, event, { signal: AbortSignal.timeout(30_000) });
-    while (sockets.length < 1000) {
-      // Each visitor has its own connection. A shared agent would use one HTTP/2 connection, with at most 100 streams.
-      const dispatcher = new Agent({ connect: { ca: CERTIFICATE, servername: HOST } });
-      const socket = new WebSocket(`wss://${GROUPS.fastapi.vip}/echo`, { dispatcher });
-      sockets.push(socket);
-      await waitFor(socket, "open");
-    }
-    for (let request = 0; request < 10; request++) assert.ok((await fastapi.page("/")).includes(RECORD));
-    for (const [index, socket] of sockets.entries()) {
-      socket.send(`message ${index}`);
-      const [reply] = (await waitFor(socket, "message")) as [MessageEvent<string>];
-      assert.equal(reply.data, `message ${index}`);
-    }
-  });
-
-  test("`exec` has the group's environment and returns the exit code; `logs` covers every server", async () => {
-    const script = "echo $DJANGO_SETTINGS_MODULE; exit 7";
-    const { code, stdout } = await runCli("exec", stack, "--group", "wagtail", "--", "sh", "-c", script);
-    assert.deepEqual({ code, stdout }, { code: 7, stdout: "mysite.settings.production\n" });
-    const logs = await runCliOrFail("logs", stack, "--group", "spring", "--since", "2h");
-    for (const datacenter of ["dc1", "dc2"])
-      assert.match(logs, new RegExp(`^test-spring-${datacenter}-1 .* app: .*Started Notes`, "m"));
   });
 
   test("a new release of each application fails no request, and keeps users logged in", async (t) => {

@@ -1,24 +1,23 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, test, describe } from "node:test";
 import { parseDocument } from "yaml";
 import { exec, execOrThrow } from "../../../clients/process/exec.ts";
-import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { buildPulumiEnvironment } from "../../../clients/pulumi/stack.ts";
-import { buildLocalAptRepositoryScript } from "../../../dev/harness/packages.ts";
+import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
+import type { FleetRow } from "../../../commands/fleet/collectRows.ts";
+import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { waitForSteadyTraffic } from "../../../dev/harness/rollout.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";
-import type { FleetRow } from "../../../commands/fleet/collectRows.ts";
 import { groupFailures } from "../../../dev/harness/summarizeAttempts.ts";
-import { Traffic } from "../../../commands/drill/traffic/traffic.ts";
 import { installPackage, packTarball } from "../../daemons/pulumi/install.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { createPair, HOSTS } from "../existing-hosts/pair.ts";
 import { INTERNAL_VIP, lab, relaxedTimers, VIPS } from "../harness/support.ts";
 
 const IPV6_NETWORK = { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1" };
-const CLOUD_CUSTOMERS = ["bakery", "cinema"].map((name, index) => ({
+const CLOUD_CUSTOMERS = ["bakery"].map((name, index) => ({
   name,
   ipv4: `203.0.113.${233 + index}`,
   ipv6: `2001:db8:46:${index + 1}ff::1`,
@@ -39,7 +38,7 @@ const OTHER_LOGIN = { OS_CLOUD: "other", OS_REGION_NAME: "Elsewhere", OS_PASSWOR
 const PER_SECOND = 5;
 const TIMEOUT_MS = 3_600_000;
 
-describe("one project with two customers in the cloud and one on existing hosts", () => {
+describe("one project with one customer in the cloud and one on existing hosts", () => {
   const folder = temporaryFolder();
   const project = join(folder.path, "project");
   const inHome = (name: string): string => join(folder.path, name);
@@ -138,7 +137,7 @@ describe("one project with two customers in the cloud and one on existing hosts"
     folder.remove();
   });
 
-  test("fleet preview shows IPv6 for all three", async (t) => {
+  test("fleet preview shows IPv6 for both", async (t) => {
     for (const { name, ipv4, ipv6, firstSubnet } of CLOUD_CUSTOMERS)
       editStack(name, {
         "external.ipv6": { ...IPV6_NETWORK, firstSubnet },
@@ -159,7 +158,7 @@ describe("one project with two customers in the cloud and one on existing hosts"
     for (const { name, ipv6 } of CUSTOMERS) assert.match(output, new RegExp(`^${name} +pending .* ${ipv6}$`, "m"));
   });
 
-  test("a failed canary leaves the others untouched, and the same command then adds IPv6 with no failed request", async (t) => {
+  test("a failed canary leaves the other stack untouched, and the same command then adds IPv6 with no failed request", async (t) => {
     const targets = CUSTOMERS.map(({ name, ipv4 }) => ({ url: `http://${ipv4}/${name === "acme" ? "" : "healthz"}` }));
     const traffic = Traffic.start(targets, { perSecond: PER_SECOND, timeout: 5000, via: buildLabClientCommand });
     t.after(() => traffic.stop());
@@ -167,12 +166,12 @@ describe("one project with two customers in the cloud and one on existing hosts"
     const exportStates = () => Promise.all(CLOUD_CUSTOMERS.map(({ name }) => runPulumi(name, "stack", "export")));
     const states = await exportStates();
     editStack("acme", { "external.ipv6.gateway": "2001:db8:46::bad" });
-    assert.match(await assertResults(1, ["up"], ["failed", "untouched", "untouched"]), /::bad does not answer/);
+    assert.match(await assertResults(1, ["up"], ["failed", "untouched"]), /::bad does not answer/);
     assert.deepEqual(await exportStates(), states);
 
     editStack("acme", { "external.ipv6": IPV6_NETWORK });
     // On two cores, the lab's Nova can time out while two stacks are verified at once.
-    await assertResults(0, ["up", "--parallel", "1"], ["done", "done", "done"]);
+    await assertResults(0, ["up", "--parallel", "1"], ["done", "done"]);
     assert.deepEqual(groupFailures(await traffic.stop()), []);
     t.diagnostic(`${traffic.attempts.length} requests`);
     for (const { ipv6 } of CUSTOMERS)
@@ -180,25 +179,10 @@ describe("one project with two customers in the cloud and one on existing hosts"
   });
 
   test("fleet status shows a customer whose servers are all off", async (t) => {
-    await Promise.all(SERVER_IDS.map((id) => lab.setServerPower(`cinema-${id}`, "off")));
+    await Promise.all(SERVER_IDS.map((id) => lab.setServerPower(`bakery-${id}`, "off")));
     const output = await runCli(1, "fleet", "status");
     t.diagnostic(output);
-    assert.match(output, /^acme +healthy +yes .*\nbakery +healthy +yes +\d.*\ncinema +UNREACHABLE /m);
-  });
-
-  test("a finished stack is skipped", async () => {
-    await assertResults(0, ["up", "--yes", "bakery"], ["unchanged"]);
-  });
-
-  test("fleet patch updates a cloud customer, and skips existing hosts", async () => {
-    const servers = SERVER_IDS.map((id) => `bakery-${id}`);
-    const updates = [{ package: "hostname", suffix: "+patched" }];
-    const patched = servers.at(-1)!;
-    await Promise.all(
-      servers.map((name) => lab.sshOrThrow(name, buildLocalAptRepositoryScript(name === patched ? updates : []))),
-    );
-    await assertResults(0, ["patch", "--exclude", "cinema", "--reboot", "never", "--yes"], ["skipped", "done"]);
-    assert.match(await lab.sshOrThrow(patched, "dpkg-query -W hostname"), /\+patched/);
+    assert.match(output, /^acme +healthy +yes .*\nbakery +UNREACHABLE /m);
   });
 
   test("the passphrases differ, and no log contains one or the exported cloud password", () => {

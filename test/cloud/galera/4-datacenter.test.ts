@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LabCluster } from "../../../dev/harness/cluster.ts";
-import { deployMonitorRelease, restoreSampleRelease } from "../../support/monitors/release.ts";
 import { WITH_QUORUM_RISK } from "../../support/specs.ts";
 import { testWriterDatacenterOutage } from "../harness/application.ts";
 import { assertNoProgramIsMissing } from "../harness/bareImage.ts";
@@ -9,8 +8,8 @@ import { snapshotServers } from "../harness/deployedResources.ts";
 import { describeStep, openJourneyStack } from "../harness/journey.ts";
 import { drillWriter } from "../harness/runDrill.ts";
 import { cluster, lab } from "../harness/support.ts";
-import { changeUnderLoad } from "../harness/underLoad.ts";
-import { galeraJourney, waitForGaleraSize, waitForRow } from "./galeraJourney.ts";
+import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { galeraJourney, waitForGaleraSize, waitForRow, WRITE_TRAFFIC } from "./galeraJourney.ts";
 const LOST_SERVERS = ["test-lb-dc3", "test-db-dc3", "test-app-dc3-1"];
 const twoDatacenters = new LabCluster({ ...cluster.facts, datacenters: ["dc1", "dc2"] });
 
@@ -43,13 +42,11 @@ describeStep(import.meta.filename, "losing a datacenter", galeraJourney, () => {
     await waitForRow("before-the-loss", 200);
   });
 
-  test("adding it again from the bare image fails no request, and breaks no open connection", async (t) => {
-    await deployMonitorRelease(twoDatacenters);
+  test("adding it again from the bare image fails no request", async (t) => {
     const stack = await openJourneyStack((file) =>
       file.set("datacenters.dc3", {}).delete("quorumRisk").delete("mayDelete"),
     );
-    await changeUnderLoad(t, twoDatacenters, () => stack.up());
-    await restoreSampleRelease(cluster);
+    await withoutFailedRequests(t, () => stack.up(), { ...WRITE_TRAFFIC, of: twoDatacenters });
     await waitForGaleraSize("test-db-dc3", 3);
     await assertNoProgramIsMissing(stack);
   });

@@ -29,7 +29,7 @@ export async function withoutFailedRequests(
     of = cluster,
     ...load
   }: { path?: string; of?: LabCluster } & Partial<
-    Pick<RolloutTrafficOptions, "families" | "perSecond" | "totalPerSecond" | "targets" | "contains">
+    Pick<RolloutTrafficOptions, "families" | "perSecond" | "totalPerSecond" | "targets">
   > = {},
 ): Promise<MeasuredRollout> {
   const folder = temporaryFolder();

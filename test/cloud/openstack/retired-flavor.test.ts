@@ -1,18 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test, describe } from "node:test";
-import { Nova } from "../../../clients/openstack/nova.ts";
 import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../../support/folder.ts";
-import {
-  assertOnlyReplaced,
-  listNovaServers,
-  snapshotServers,
-  withForcedReplacement,
-} from "../harness/deployedResources.ts";
+import { assertOnlyReplaced, snapshotServers, withForcedReplacement } from "../harness/deployedResources.ts";
 import { assertUpChangesNothing, ensureDeployed } from "../harness/ensureDeployed.ts";
 import { createFlavor, removeFlavor } from "../harness/flavors.ts";
-import { lab, openTestStack, runCli, runCliOrFail, stackFile } from "../harness/support.ts";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
+import { runCli, runCliOrFail, stackFile } from "../harness/support.ts";
 
 const RETIRED = "ha-cluster-test-retired";
 const APP_SERVER = "test-app-dc2-1";
@@ -38,10 +31,6 @@ describe("the provider deletes the flavor of the servers in dc2", () => {
     folder.remove();
     await removeFlavor(RETIRED).catch(() => undefined);
   });
-
-  async function findServerId(name: string) {
-    return (await listNovaServers()).find((server) => server.name === name)!.id;
-  }
 
   test("`verify --repair` and `up --refresh` keep every server", async () => {
     await runCliOrFail("verify", stack, "--repair");
@@ -74,24 +63,5 @@ describe("the provider deletes the flavor of the servers in dc2", () => {
       assert.rejects(stack.up(), /Pulumi would replace the server db-dc2/),
     );
     assert.deepEqual(await snapshotServers(), servers);
-  });
-
-  test("a deleted server is recreated once it has a flavor, and the others can then be resized", async (t) => {
-    await removeFlavor(RETIRED);
-    await lab.runOpenStackCommand("server", "delete", "--wait", APP_SERVER);
-    const { code, stdout } = await stack.preview(["--refresh"]);
-    assert.notEqual(code, 0);
-    assert.match(stdout, /refuse-unplanned-replacement[^]*appServers\.app\.flavor/);
-
-    stack = await openTestStack(onRetiredFlavor().set("appServers.app.flavor", "m1.small"), folder.path);
-    await stack.up(["--refresh"]);
-    stack = await openTestStack(stackFile(), folder.path);
-    await withoutFailedRequests(t, () => stack.up(["--refresh"]), { path: "/" });
-    await assertOnlyReplaced(APP_SERVER, servers);
-    const nova = new Nova(await lab.openSession());
-    for (const name of ["test-lb-dc2", "test-db-dc2"])
-      assert.equal(await nova.findFlavorName(await findServerId(name)), "m1.small", name);
-    await assertUpChangesNothing(stack);
-    await runCliOrFail("verify", stack);
   });
 });

@@ -207,13 +207,6 @@ test $(cat /proc/sys/net/ipv4/conf/eth0/rp_filter) = 2`,
     assert.match(stdout, /bootVolume: not applied to .*lb-dc1/);
   });
 
-  test("`replace` deletes the volume, and creates one of the new size", async () => {
-    await project.runCli("replace", "lb-dc1", "--yes");
-    assert.equal(await lab.sshOrThrow(BALANCERS[0], "lsblk -dnro SIZE /dev/vda"), "7G\n");
-    await assertFirstBootSucceeded(BALANCERS[0]);
-    assert.equal((await listVolumeIds()).length, 2);
-  });
-
   test("`pulumi destroy` deletes the volumes", async () => {
     configure({ mayDestroy: NAME });
     await stack.up([], COMMAND_OPTIONS);

@@ -20,6 +20,10 @@ const [EXPORT, IMPORT, SQL] = ["export", "import --replace --yes", "sql"].map(
 export function accessCases(engine: string): void {
   const fixture = ACCESS_FIXTURES[engine]!;
   const { endMarker, start: startPlainServer } = SOURCES[engine]!;
+  // The engines share the code that ends an export and opens a terminal, so one of them tests it.
+  const testSharedCode = (title: string, run: () => Promise<void>): void => {
+    if (engine === "galera") test(title, run);
+  };
   let site: Site;
   let operator: OperatorSite;
   let rows: string;
@@ -161,7 +165,7 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
     assert.equal(await output("grep -aoE '(early|late) zebra' app.sql"), "early zebra");
   });
 
-  test("output that a restore has overtaken lacks the closing comment", async () => {
+  testSharedCode("output that a restore has overtaken lacks the closing comment", async () => {
     const writer = await findNode("writer");
     const stalled = await stallExport("- >app.sql", async () => {
       await runBackupCommand(writer, "shut");
@@ -177,7 +181,7 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
     assert.equal(await output(`grep -aoE -- 'twice|^${endMarker}' app.sql | uniq`), "twice");
   });
 
-  test("Ctrl-C and a closed pipe end the dump on the server, and leave no file", async () => {
+  testSharedCode("Ctrl-C and a closed pipe end the dump on the server, and leave no file", async () => {
     await output("rm *");
     await stallExport("app.sql", async (started) => {
       assert.match(await output("stat -c '%a %n' *"), /^600 app\.sql\.\w+\.partial$/);
@@ -224,7 +228,7 @@ CREATE UNLOGGED TABLE names (name TEXT); INSERT INTO names VALUES ('Zoe'), ('app
     assert.equal(await operator.query("SELECT COUNT(*) FROM notes"), "2");
   });
 
-  test("`sql` is interactive on a terminal, and survives an error", async () => {
+  testSharedCode("`sql` is interactive on a terminal, and survives an error", async () => {
     const typed = "SELECT * FROM missing;\nSELECT 6 * 7 AS answer;\n\\q\n";
     const waitForPrompt = "for _ in {1..450}; do grep -qsE 'app(\\]|=)>' screen && break; sleep 0.2; done";
     const screen = await output(

@@ -19,6 +19,7 @@ export function registerDumpSuite(engine: string): () => BackupSite {
   after(() => site.close());
 
   registerDumpFidelityTests(engine, () => backupSite);
-  registerTestRestoreTests(() => backupSite);
+  // The engines share the code that schedules test restores.
+  if (engine === "postgresql") registerTestRestoreTests(() => backupSite);
   return () => backupSite;
 }

@@ -180,21 +180,24 @@ export function registerFullBackupSuite(engine: string): void {
     assert.equal(await backupSite.query(dialect.selectAll), originalRows);
   });
 
-  test("if the repository is not writable, a restore aborts and ends the lockout, but succeeds with --discard", async () => {
-    const [id] = (await listBackupIds()).slice(0, 1) as [string];
-    await backupSite.backupHost.output(`chmod -R a-w ${REPOSITORY}`);
-    try {
-      await assert.rejects(
-        backupSite.restore(id),
-        /Cannot back up app:[^]*--discard\nThe database is unchanged. Applications can connect again/,
-      );
-      assert.equal(await backupSite.query("SELECT COUNT(*) FROM orders WHERE words IN ('after', 'AFTER')"), "1");
-      await backupSite.restore(id, { discard: true });
-      assert.equal(await backupSite.query("SELECT COUNT(*) FROM orders WHERE words IN ('after', 'AFTER')"), "0");
-    } finally {
-      await backupSite.backupHost.output(`chmod -R u+w ${REPOSITORY}`);
-    }
-  });
+  testSharedCode(
+    "if the repository is not writable, a restore aborts and ends the lockout, but succeeds with --discard",
+    async () => {
+      const [id] = (await listBackupIds()).slice(0, 1) as [string];
+      await backupSite.backupHost.output(`chmod -R a-w ${REPOSITORY}`);
+      try {
+        await assert.rejects(
+          backupSite.restore(id),
+          /Cannot back up app:[^]*--discard\nThe database is unchanged. Applications can connect again/,
+        );
+        assert.equal(await backupSite.query("SELECT COUNT(*) FROM orders WHERE words IN ('after', 'AFTER')"), "1");
+        await backupSite.restore(id, { discard: true });
+        assert.equal(await backupSite.query("SELECT COUNT(*) FROM orders WHERE words IN ('after', 'AFTER')"), "0");
+      } finally {
+        await backupSite.backupHost.output(`chmod -R u+w ${REPOSITORY}`);
+      }
+    },
+  );
 
   testSharedCode("backups older than keepDays are removed, except those of other clusters", async () => {
     const { data } = (await backupSite.snapshots()).find((each) => each.data !== "other")!;
@@ -209,25 +212,28 @@ export function registerFullBackupSuite(engine: string): void {
     assert.deepEqual(await listBackupIds(), [...existingIds.filter((each) => each !== old), id]);
   });
 
-  test("a scheduled backup reports an unreachable backup host, and moves to another node if the backup node is down", async () => {
-    await backupSite.configureBackup({ path: `${REPOSITORY}-2` });
-    assertDone(await backupSite.push());
-    const node = await findBackupNode();
-    await backupSite.backupHost.output("systemctl stop ssh");
-    assert.match(await backupSite.runScheduledBackups(), /Cannot back up to .*Connection refused/);
-    assert.match(
-      await runBackupCommand(node, "look"),
-      /^failed .*Connection refused[^]*^trouble .*Connection refused/m,
-    );
-    await backupSite.backupHost.output("systemctl start ssh");
-    const stoppedServer = backupSite.machine(node);
-    await stoppedServer.output("systemctl stop mariadb patroni 2>/dev/null || :");
-    assert.equal(await backupSite.runScheduledBackups(), "");
-    assert.equal((await listBackupIds()).length, 1);
-    await backupSite.configureBackup();
-    assertDone(await backupSite.push([backupSite.cluster.servers.indexOf(stoppedServer)]));
-    assertDone(await backupSite.push());
-  });
+  testSharedCode(
+    "a scheduled backup reports an unreachable backup host, and moves to another node if the backup node is down",
+    async () => {
+      await backupSite.configureBackup({ path: `${REPOSITORY}-2` });
+      assertDone(await backupSite.push());
+      const node = await findBackupNode();
+      await backupSite.backupHost.output("systemctl stop ssh");
+      assert.match(await backupSite.runScheduledBackups(), /Cannot back up to .*Connection refused/);
+      assert.match(
+        await runBackupCommand(node, "look"),
+        /^failed .*Connection refused[^]*^trouble .*Connection refused/m,
+      );
+      await backupSite.backupHost.output("systemctl start ssh");
+      const stoppedServer = backupSite.machine(node);
+      await stoppedServer.output("systemctl stop mariadb patroni 2>/dev/null || :");
+      assert.equal(await backupSite.runScheduledBackups(), "");
+      assert.equal((await listBackupIds()).length, 1);
+      await backupSite.configureBackup();
+      assertDone(await backupSite.push([backupSite.cluster.servers.indexOf(stoppedServer)]));
+      assertDone(await backupSite.push());
+    },
+  );
 
   testSharedCode(
     "existing backups stay readable after a password rotation, and a repository with an unknown password is refused",

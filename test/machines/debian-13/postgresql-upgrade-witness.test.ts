@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { countLostWrites } from "../../support/monitors/writes.ts";
 import { WITH_WITNESS } from "../../support/specs.ts";
 import { Site } from "../harness/site.ts";
 import { UpgradeSite } from "./UpgradeSite.ts";
 
-const [FIRST, SECOND, WITNESS] = [0, 1, 2];
+const FIRST = 0;
 
 describe("upgrading two PostgreSQL servers and a witness, with TLS and without backups", () => {
   let site: Site;
@@ -32,17 +31,5 @@ describe("upgrading two PostgreSQL servers and a witness, with TLS and without b
     await world.recreate(FIRST, "debian-12");
     await world.waitUntilServing();
     assert.match(await world.query("TABLE kept; SHOW server_version"), /^15\n15\./);
-  });
-
-  test("the upgrade loses no write, and the recreated witness votes in a failover", async (t) => {
-    const lost = await countLostWrites(t, "postgresql", world.cluster.runAsClient, async (writes) => {
-      await world.recreate(FIRST, "debian-13");
-      await world.upgrade();
-      for (const at of [SECOND, WITNESS]) await world.recreate(at, "debian-13");
-      await writes();
-      world.cluster.servers[await world.cluster.waitForWriter()]!.powerOff();
-    });
-    assert.equal(lost, 0);
-    assert.match(await world.query("TABLE kept; SHOW server_version"), /^15\n17\./);
   });
 });

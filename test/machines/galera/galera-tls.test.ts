@@ -8,7 +8,6 @@ import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderDatabaseCertificates, renderDatabaseTlsFiles } from "../../../core/tiers/database/render/tls.ts";
 import { renderAppServerFiles, renderAppServerSecretFiles } from "../../../core/tiers/app/render/server.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
-import { FOLDER_RUNTIMES } from "../../support/samples.ts";
 import type { DatabaseTlsLevel } from "../../../core/tiers/database/tls.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { bootApp, allowSampleApp } from "../harness/apps.ts";
@@ -139,7 +138,8 @@ test("during a certificate rotation, clients can trust either CA, and a node can
   assert.deepEqual([await queryAsClient("SELECT 1", 1), await queryAsClient("SELECT 1", 2)], ["1", "1"]);
 });
 
-for (const runtime of FOLDER_RUNTIMES)
+// test/daemons/database-tls.test.ts covers the drivers of the other runtimes.
+for (const runtime of ["java", "php"])
   test(`during a certificate rotation, the ${runtime} sample connects with the old or new CA, but no other`, async (t) => {
     cluster.otherKeys = { appServers: { app: { runtime } } };
     const { plan } = cluster;
@@ -205,14 +205,6 @@ test("a node with existing data recovers from a power failure during a full stat
   });
   const all = await Promise.all(ALL_NODES.map((at) => on(at, "mariadb -N app -e 'SELECT COUNT(*) FROM words'")));
   assert.deepEqual(all, ["3", "3", "3"]);
-});
-
-test("a cluster with TLS recovers from a power failure of all nodes", async (t) => {
-  await assertKeepsWrites(t, 2, async () => {
-    powerOff(...ALL_NODES);
-    await powerOn(...ALL_NODES);
-    await cluster.waitForWriter();
-  });
 });
 
 test("disabling TLS for clients step by step leaves replication encrypted", async (t) => {

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { until } from "../../../clients/process/poll.ts";
-import { ConnectionMonitors } from "../../support/monitors/monitors.ts";
 import type { ExternalClient } from "./load-balancers.ts";
-
-const MONITOR_SCRIPT = join(import.meta.dirname, "../../support/monitors/client.ts");
 
 /**
  * Runs one keep-alive client per URL during `change`. Asserts that no request fails, and returns how often each client
@@ -16,27 +15,27 @@ export async function countReconnectsDuring(
   path: string,
   change: () => Promise<void>,
 ): Promise<number[]> {
-  const monitorSpecs = urls.map((url) => ({ witness: url, kind: "kept", url: `${url}${path}`, contains: "served" }));
-  const command = [process.execPath, MONITOR_SCRIPT, JSON.stringify(monitorSpecs)];
-  const monitors = new ConnectionMonitors().add([...urls], client.wrapCommand(...command));
-  try {
-    await monitors.waitUntilConnected();
-    await change();
-    await waitForResponses(monitors, 30);
-  } finally {
-    await monitors.stop();
-  }
-  return monitors.seen.map(({ breaks, renewed, witness }) => {
-    assert.deepEqual(breaks, [], witness);
-    return renewed;
+  const clients = urls.map((url) => {
+    const command = client.wrapCommand(process.execPath, join(import.meta.dirname, "keepAliveClient.ts"), url + path);
+    const child = spawn(...command, { stdio: ["ignore", "pipe", "inherit"] });
+    const connectionCounts: number[] = [];
+    createInterface(child.stdout).on("line", (line) => connectionCounts.push(Number(line)));
+    return { url, child, connectionCounts };
   });
-}
-
-async function waitForResponses(monitors: ConnectionMonitors, more: number): Promise<void> {
-  const before = new Map(monitors.seen.map(({ witness, beats }) => [witness, beats]));
-  await until(
-    `${more} more responses`,
-    () => Promise.resolve(monitors.seen),
-    (seen) => seen.every(({ witness, beats }) => beats >= before.get(witness)! + more),
-  );
+  const waitForResponses = async (more: number): Promise<void> => {
+    for (const { url, child, connectionCounts } of clients) {
+      const total = connectionCounts.length + more;
+      const isOver = () => Promise.resolve(connectionCounts.length >= total || child.exitCode !== null);
+      await until(`${more} more responses from ${url}`, isOver, Boolean);
+      assert.equal(child.exitCode, null, `a request to ${url} failed`);
+    }
+  };
+  try {
+    await waitForResponses(1);
+    await change();
+    await waitForResponses(30);
+  } finally {
+    for (const { child } of clients) child.kill();
+  }
+  return clients.map(({ connectionCounts }) => connectionCounts.at(-1)! - 1);
 }

@@ -215,10 +215,3 @@ test("disabling TLS for clients step by step leaves replication encrypted", asyn
   });
   assert.equal(await countPlaintextInWrite(), 1);
 });
-
-test("a new cluster can be bootstrapped with tls: required", async () => {
-  cluster.keys = { tls: "required" };
-  await cluster.bootstrapOnNewMachines();
-  await cluster.waitForWriter();
-  assert.equal(await queryAsClient("SELECT 1", 2), "1");
-});

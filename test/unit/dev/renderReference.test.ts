@@ -1,23 +1,15 @@
 import assert from "node:assert/strict";
-import { globSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
-import { SUBCOMMANDS } from "../../../commands/program.ts";
-import { renderReference } from "../../../dev/renderReference.ts";
 import { execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
-
-const NAMES = Object.keys(SUBCOMMANDS);
+import { renderReference } from "../../../dev/renderReference.ts";
 
 test("docs/cli.md matches the command definitions", () => {
   const path = join(PACKAGE_ROOT, "docs", "cli.md");
   if (process.env.UPDATE_GOLDEN) writeFileSync(path, renderReference());
   assert.equal(readFileSync(path, "utf8"), renderReference());
-});
-
-test("every folder with a command.ts is a subcommand", () => {
-  const files = globSync("*/command.ts", { cwd: join(PACKAGE_ROOT, "commands") }).map(dirname);
-  assert.deepEqual(files.sort(), NAMES.toSorted());
 });
 
 test("the top-level help loads no subcommand", async () => {

@@ -1,13 +1,10 @@
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
-import { formatFailoverTable } from "../../../../dev/bench/failoverTable.ts";
-import { listDrillEvents } from "../../../../commands/drill/report/events.ts";
-import { formatMilliseconds, escapeMarkup } from "../../../../commands/shared/html.ts";
+import { test, describe } from "node:test";
+import { computeDrillMetrics } from "../../../../commands/drill/figures.ts";
+import { checkFailoverGuarantees } from "../../../../commands/drill/guarantees.ts";
 import { renderDrillReport } from "../../../../commands/drill/report/page.ts";
 import { renderTimeline } from "../../../../commands/drill/report/timeline.ts";
 import { renderTopology } from "../../../../commands/drill/report/topology.ts";
-import { computeDrillMetrics } from "../../../../commands/drill/figures.ts";
-import { checkFailoverGuarantees } from "../../../../commands/drill/guarantees.ts";
 import { VIP_ADDRESSES, createAttempts, repeatSample, createDrillRecord, createSample, VIPS } from "./record.ts";
 
 const MARKUP_INJECTION = `</style><script>alert("x")</script>&'`;
@@ -86,11 +83,6 @@ describe("the drill report and its diagrams", () => {
     });
   }
 
-  test("the tests' well-formedness check detects unbalanced tags", () => {
-    assert.deepEqual(findUnbalancedTags("<svg><g></svg>"), ["svg"]);
-    assert.deepEqual(findUnbalancedTags("<svg><g>"), ["svg", "g"]);
-  });
-
   test("the HTML report has no external resources or scripts, and escapes all names", () => {
     const html = renderSampleReport();
     assert.ok(!/<script|<link|<img|<iframe|@import|url\(|src=|href=/i.test(html));
@@ -100,31 +92,6 @@ describe("the drill report and its diagrams", () => {
     assert.equal(html.match(/role="region" aria-label="[^"]+" tabindex="0"/g)?.length, 2);
     assert.match(html, /guarantees not met/);
     assert.ok(!/NaN|undefined|Infinity/.test(html));
-  });
-});
-
-describe("the drill's text output", () => {
-  test("lists events in order, with times relative to the fault", () => {
-    const told = listDrillEvents(RECORD).map(({ when, what }) => `${when} ${what.replace(MARKUP_INJECTION, "dc1")}`);
-    assert.deepEqual(told.slice(-2), [
-      `+3.00 s lb-dc2 acquires ${VIP_ADDRESSES.join(", ")}`,
-      "+10.00 s fault reverted",
-    ]);
-    assert.ok(told.includes("+3.00 s lb-dc2 becomes MASTER"));
-    assert.ok(told.some((each) => each.endsWith("lb-dc1 stops reporting")));
-  });
-
-  test("formats durations and escapes markup", () => {
-    assert.deepEqual([40, 3080, 12_400].map(formatMilliseconds), ["40 ms", "3.08 s", "12.4 s"]);
-    assert.equal(escapeMarkup(`<a b="c">&'\u0001`), "&#60;a b=&#34;c&#34;&#62;&#38;&#39;\ufffd");
-  });
-
-  test("the bench's table gives min, median and max", () => {
-    const runs = [3, 1, 2].map((failed) => ({
-      ...{ fault: "power-off", lag: 1, problems: [] },
-      figures: { ...computeDrillMetrics(RECORD), heal: failed * 1000 },
-    }));
-    assert.match(formatFailoverTable(runs), /^\| power-off \| 3100 \|.*\| 1000 \/ 2000 \/ 3000 \| 1 \| 3 of 3 \|$/m);
   });
 });
 

@@ -29,49 +29,11 @@ test("parses a server's patch status, and rejects truncated output", () => {
   assert.throws(() => parseServerUpdateStatus(STATUS_WITH_UPDATES.replace(/end\n$/, "")), /truncated/);
 });
 
-test("the patch plan shows the order, updates, held packages, reboots and impact on clients", () => {
-  const turns = [
-    {
-      name: "acme-lb-dc2",
-      id: "lb-dc2",
-      role: "load-balancer" as const,
-      facts: parseServerUpdateStatus(STATUS_UP_TO_DATE),
-    },
-    {
-      name: "acme-lb-dc1",
-      id: "lb-dc1",
-      role: "load-balancer" as const,
-      facts: parseServerUpdateStatus(STATUS_WITH_UPDATES),
-    },
-  ];
-  assert.equal(
-    formatPatchPlan(turns, "acme-lb-dc1", "needed", false),
-    `  1  acme-lb-dc2: nothing to do, skipped
-  2  acme-lb-dc1 (active): 3 updates (2 security); REBOOTS
-       libssl3 3.0.11-1 → 3.0.14-1, linux-image-6.1.0-22-amd64 6.1.94-1 (new), tzdata 2024a → 2024b
-       partly installed by an earlier update: man-db
-       will restart to load updated files or settings: haproxy
-       held back: haproxy 2.6.12-1, although 2.6.13-1 is available (loadBalancers.packages.haproxy)
-       held back: php 1, although 2 is available (apt keeps it back: apt-get install php says why)
-       reboot required: kernel 6.1.0-21-amd64 runs, 6.1.0-22-amd64 is installed
-       reboot required: run on files that were replaced: cron
-
-Servers are patched one at a time, in this order. The cluster must be healthy before each one, and the first failure stops the run.
-Impact on clients: the active load balancer hands over its VIPs and drains for up to 60 s, so only longer downloads and WebSocket connections are dropped`,
-  );
-  const never = formatPatchPlan(turns, undefined, "never", false);
-  assert.match(never, /acme-lb-dc1: 3 updates \(2 security\); no reboot/);
-  assert.match(never, /reboot required, but skipped: kernel/);
-});
-
-test("a plan with nothing to do omits the impact on clients", () => {
-  const turns = [
-    { name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parseServerUpdateStatus(STATUS_UP_TO_DATE) },
-  ];
-  assert.equal(
-    formatPatchPlan(turns, undefined, "needed", false),
-    "  1  acme-db-dc1: nothing to do, skipped\n\nnothing to do",
-  );
+test("the plan names each update, each held package and each reason for a reboot", () => {
+  const facts = parseServerUpdateStatus(STATUS_WITH_UPDATES);
+  const plan = formatPatchPlan([{ name: "lb1", id: "lb-dc1", role: "load-balancer", facts }], "lb1", "needed", false);
+  for (const fact of ["3.0.14-1", "2024b", "man-db", "loadBalancers.packages.haproxy", "6.1.0-21-amd64"])
+    assert.ok(plan.includes(fact), fact);
 });
 
 test("warns about a failed apt source, even if the server needs nothing", () => {

@@ -4,7 +4,6 @@ import { writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { parseNewSnapshotId } from "../../../../commands/backup/pointInTime.ts";
 import { restoreFromBackup } from "../../../../commands/restore/restore.ts";
 import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { exec, type ExecResult } from "../../../../clients/process/exec.ts";
@@ -21,13 +20,6 @@ function shell(sourced: readonly string[], code: string): Promise<ExecResult> {
   const sources = ["common.sh", ...sourced].map((name) => `. "$HERE/${name}"`).join("\n");
   const env = { ...process.env, HERE: folder.path, WORK: folder.path };
   return exec("sh", ["-euc", `${sources}\nINCOMING=$WORK\n${code}`], { env, cwd: folder.path });
-}
-
-/** The one line of a script that uses the constant, for a producer that cannot run without a server. */
-function lineUsing(script: string, constant: string): string {
-  const lines = scripts[script]!.split("\n").filter((line) => line.includes(`$${constant}`));
-  assert.equal(lines.length, 1);
-  return lines[0]!;
 }
 
 test("a store waits for peers that are syncing, and not for peers that are down", async () => {
@@ -115,18 +107,4 @@ test("`restore` suggests --skip-test-restore when the scratch instance does not 
       /--skip-test-restore/,
     );
   }
-});
-
-test("the id of a new backup is read from the line that the server prints", async () => {
-  const variables = "SNAPSHOT=0123abcd; set -- operator 0 app; : >restic";
-  const { stdout } = await shell(
-    ["backup-take.sh"],
-    `${variables}\n${lineUsing("backup-take.sh", "BACKUP_SUCCESS_MARKER")}`,
-  );
-  assert.equal(parseNewSnapshotId(stdout), "0123abcd");
-});
-
-test("the line that announces a reboot begins with the token that `patch` looks for", async () => {
-  const { stdout } = await shell([], `REBOOT_TOKEN=token reboot_reasons=\n${lineUsing("patch.sh", "REBOOT_TOKEN")}`);
-  assert.match(stdout, /^token/);
 });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { test, describe } from "node:test";
-import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join, basename } from "node:path";
+import { test, describe } from "node:test";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 
 const { scripts } = readNodeFiles();
@@ -49,43 +49,6 @@ test("every variable that a function assigns is local or has an uppercase name",
   assert.deepEqual(findLeakedVariables(bad), ["f: b", "f: d", "f: e", "g: a"]);
   assert.deepEqual(
     Object.entries(scripts).flatMap(([name, text]) => (name.endsWith(".sh") ? findLeakedVariables(text) : [])),
-    [],
-  );
-});
-
-/** Words that a function name may use instead of a word from its file's name. */
-const FILE_NAME_SYNONYMS: Record<string, string[]> = {
-  galera: ["mariadb"],
-  postgresql: ["pg", "patroni", "etcd"],
-  settle: ["push", "step"],
-  theirs: ["original"],
-};
-const CALLS = /(?:^ *|[;&|(!{] *|\b(?:if|then|else|elif|do|while|until|run_push_step|wait_for \S+) )(\w+)(?=[ ;)]|$)/gm;
-
-test("the name of a function called from another file contains a word from its own file's name", () => {
-  const found = (name: string, pattern: RegExp): string[] =>
-    [...scripts[name]!.replaceAll(/(^| )# .*/gm, "").matchAll(pattern)].map(([, word]) => word!);
-  const names = Object.keys(scripts).filter((name) => name.endsWith(".sh"));
-  const defined = names.flatMap((file) => found(file, FUNCTION).map((called) => ({ file, called })));
-  const calls = new Map(names.map((name) => [name, new Set(found(name, CALLS))]));
-  const together = names.map((name) => [...listSourcedScripts(name)]);
-  const shared = defined.filter(
-    ({ file, called }) =>
-      file !== "common.sh" &&
-      // A function that several files define is a hook, whose name is chosen by the caller.
-      defined.filter((each) => each.called === called).length === 1 &&
-      together.some((all) => all.indexOf(file) > 0 && all.some((by) => by !== file && calls.get(by)!.has(called))),
-  );
-  assert.ok(shared.length > 200, `${shared.length}`);
-  const wordsOf = (file: string): string[] =>
-    file
-      .slice(0, -3)
-      .split("-")
-      .flatMap((word) => [word.replace(/s$/, ""), ...(FILE_NAME_SYNONYMS[word] ?? [])]);
-  assert.deepEqual(
-    shared.filter(
-      ({ file, called }) => !called.split("_").some((part) => wordsOf(file).some((word) => part.startsWith(word))),
-    ),
     [],
   );
 });

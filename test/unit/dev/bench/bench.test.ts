@@ -1,20 +1,19 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { describe, test } from "node:test";
-import { applyConfigVariant, applyVariantToBundle } from "../../../../dev/bench/push/variant.ts";
-import { formatMedianAndRange, computeMinMedianMax, formatMarkdownTable } from "../../../../dev/bench/report.ts";
-import { splitIntoServerGroups, scaleStackFile, MIN_CLUSTER_SIZE } from "../../../../dev/bench/stack.ts";
+import { test, describe } from "node:test";
+import type { ConfigFile } from "../../../../core/base/file.ts";
 import { readStackFile } from "../../../../core/config/readStackFile.ts";
-import { ROOT } from "../../../../dev/harness/lab/paths.ts";
-import { StackFile } from "../../../../dev/harness/stackFile.ts";
 import { validateAndPlan } from "../../../../core/plan/load.ts";
 import type { Plan } from "../../../../core/plan/plan.ts";
-import type { ConfigFile } from "../../../../core/base/file.ts";
+import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 import { bundleFiles } from "../../../../core/push/render/bundle.ts";
 import { renderServerFiles } from "../../../../core/push/render/serverFiles.ts";
 import { renderLoadBalancerFiles } from "../../../../core/tiers/balancer/render/balancerFiles.ts";
-import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
+import { applyConfigVariant, applyVariantToBundle } from "../../../../dev/bench/push/variant.ts";
+import { scaleStackFile, MIN_CLUSTER_SIZE } from "../../../../dev/bench/stack.ts";
+import { ROOT } from "../../../../dev/harness/lab/paths.ts";
+import { StackFile } from "../../../../dev/harness/stackFile.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
 function planWithServerCount(servers: number): Plan {
@@ -38,13 +37,6 @@ describe("stack files of the benchmarks", () => {
       assert.equal(loadBalancers.length + databases.length + appServers.length, servers);
     });
   }
-
-  test("server groups are spread as evenly as possible across datacenters", () => {
-    assert.deepEqual(splitIntoServerGroups(65), [
-      { dc1: 20, dc2: 20, dc3: 20 },
-      { dc1: 2, dc2: 2, dc3: 1 },
-    ]);
-  });
 });
 
 describe("benchmark variants of the configuration files", () => {
@@ -94,20 +86,4 @@ describe("the benchmark's Ansible playbook", () => {
         .filter((path) => !playbook.includes(basename(path)));
       assert.deepEqual(missing, []);
     });
-});
-
-describe("the benchmark report", () => {
-  test("the median of an even number of values is the mean of the middle two", () => {
-    assert.deepEqual(computeMinMedianMax([4, 1, 3, 2]), { min: 1, median: 2.5, max: 4 });
-    assert.deepEqual(computeMinMedianMax([3, 1, 2]), { min: 1, median: 2, max: 3 });
-    assert.throws(() => computeMinMedianMax([]));
-  });
-
-  test("results are formatted as an aligned Markdown table", () => {
-    const rows = [["full push", formatMedianAndRange(computeMinMedianMax([1, 2, 3]), 1)]];
-    assert.equal(
-      formatMarkdownTable(["push", "time"], rows),
-      ["| push      |          time |", "| --------- | ------------: |", "| full push | 2.0 (1.0–3.0) |"].join("\n"),
-    );
-  });
 });

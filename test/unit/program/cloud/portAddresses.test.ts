@@ -12,10 +12,7 @@ import { addPortAddresses } from "../../../../program/cloud/portAddresses.ts";
 import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
 import { stateOf } from "../../../support/state.ts";
 
-/*
- * Tests the Neutron requests that precede a move to another external network. For a real Neutron, see
- * test/cloud/openstack/subnet-moves.test.ts.
- */
+/* Tests the Neutron requests that precede a move to another external network. */
 
 interface Port {
   fixed_ips: { subnet_id: string; ip_address: string }[];

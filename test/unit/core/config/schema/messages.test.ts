@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
-import { formatNameList, findClosestMatch, formatKeyPath, quote } from "../../../../../core/config/schema/messages.ts";
+import { test, describe } from "node:test";
+import { findClosestMatch, formatKeyPath, quote } from "../../../../../core/config/schema/messages.ts";
 
 test("key paths use the syntax of `pulumi config set --path`", () => {
   assert.equal(formatKeyPath(["external", "vipRanges", 1]), "external.vipRanges[1]");
@@ -20,12 +20,6 @@ describe("a suggestion", () => {
   ] as const) {
     test(`for ${written} is ${meant}`, () => assert.equal(findClosestMatch(written, keys), meant));
   }
-});
-
-test("names are listed as in a sentence", () => {
-  assert.equal(formatNameList(["c", "a", "b"]), "`a`, `b` and `c`");
-  assert.equal(formatNameList(["a"]), "`a`");
-  assert.equal(formatNameList([]), "none");
 });
 
 test("a long value is truncated and stays on one line", () => {

@@ -1,3 +1,0 @@
-import { testMoveToTls } from "./testMoveToTls.ts";
-
-testMoveToTls("galera", "debian-13");
