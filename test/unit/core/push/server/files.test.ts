@@ -37,3 +37,14 @@ test("the previous files can be restored even if power fails while the rollback 
   call("files_restore_previous files", keep, "files_restore_previous files");
   assert.equal(readFileSync(live, "utf8"), "before\n");
 });
+
+test("the files of a push that was killed are undone", () => {
+  mkdirSync(state, { recursive: true });
+  writeFileSync(live, "before\n");
+  const changes = join(folder.path, "changes");
+  writeFileSync(changes, `changed ${live}\n`);
+  call(`files_save_for_rollback files ${changes}`, "files_begin_push_journal files /dev/null");
+  writeFileSync(live, "half done\n");
+  call(`INCOMING=${state}/incoming`, "files_undo_interrupted_push");
+  assert.equal(readFileSync(live, "utf8"), "before\n");
+});

@@ -268,3 +268,12 @@ test("a node does not copy data that a newer MariaDB version has upgraded", () =
   for (const each of [second, third]) each.setStopped(90);
   assert.equal(startOf("10.11"), "starts", "an older node may start while no cluster is running");
 });
+
+test("a node with data does not join a different cluster, which would overwrite it", () => {
+  const [node, running] = NODES.map((address) => new FakeGaleraNode(address)) as [FakeGaleraNode, FakeGaleraNode];
+  running.setRunning(200);
+  assert.equal(node.setStopped(100).start(), "starts");
+  const otherUuid = UUID.replace(/^\w/, "f");
+  node.writeFile("var/lib/mysql/grastate.dat", `uuid:    ${otherUuid}\nseqno:   100\nsafe_to_bootstrap: 0\n`);
+  assert.ok(node.start().includes(otherUuid));
+});
