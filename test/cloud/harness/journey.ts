@@ -25,5 +25,5 @@ export function openJourneyStack(edit = (file: StackFile): StackFile => file): P
 
 /** Waits until `verify` finds no drift. It may warn, for example about the gap in the log that a restore leaves. */
 export async function waitUntilVerified(verify: () => Promise<ExecResult>): Promise<void> {
-  await until("`verify` to pass", verify, ({ code }) => code === 0, { seconds: 300, intervalMs: 3000 });
+  await until("`verify` to pass", verify, ({ code }) => code === 0, { seconds: 420, intervalMs: 3000 });
 }

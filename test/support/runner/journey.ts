@@ -47,7 +47,8 @@ export function createStepDescriber({
         stopServices = await journey.startServices?.();
         if (canContinue) {
           try {
-            return await journey.checkHealth();
+            await journey.checkHealth();
+            return;
           } catch (error) {
             console.log(`Replacing the cluster of ${basename(earlier.step)}, which is unhealthy: ${String(error)}`);
             await emptyLab();
