@@ -8,7 +8,7 @@ export function renderReference(): string {
 # Command reference
 
 Run the commands as \`npx ha-cluster COMMAND\`, in a project where ha-cluster is [installed](install.md) or in a checkout.
-\`npm run COMMAND -- ARGUMENTS\` is an alias for every command except \`init\`. To deploy a change, use \`pulumi up\`.
+To deploy a change, use \`pulumi up\`.
 
 After SIGINT, SIGTERM or SIGHUP, a command finishes or undoes its current step, and exits with 128 plus the signal number.
 
