@@ -107,7 +107,7 @@ test("a push fails with each peer's reason if no peer provides a release and the
   const refused = await pushApp(second, SECOND);
   assertRefused(refused, /this server has no release, and cannot copy one from a peer in its group/, DOCS_REFERENCE);
   for (const { internal } of [FIRST, THIRD]) {
-    assert.ok(refused.stderr.includes(`${internal}: cannot connect to port ${PORT}: Connection refused`), refused.text);
+    assert.match(refused.stderr, new RegExp(`${internal}: .*connect.* port ${PORT}`));
   }
   await assertNotServing(second, SECOND);
   assert.equal(await second.output(LIST_APP_FOLDER), "");

@@ -70,7 +70,7 @@ export interface MachineFacts {
   storage?: StorageFacts;
   /** `mounted`, `missing` or `unresponsive`. Only for application servers with shared folders. */
   nfsMount?: string;
-  /** The final status of each page that request-pages.pl requested, or the reason for having none, by URL. */
+  /** The final status of each page that request-pages.sh requested, or the reason for having none, by URL. */
   pages?: Map<string, string>;
   /** The state of each background worker, as worker-state.sh prints it. Only for application servers. */
   workers?: Map<string, string>;

@@ -24,7 +24,8 @@ print_unreachable_job_endpoints() {
 print_role_sections() {
     if [ -z "$STATUS_ONLY" ] && [ -e /etc/ha-cluster/pages ] && [ "$(readlink /srv/app/current)" != releases/sample ]; then
         echo @pages
-        timeout 25 /opt/ha-cluster/request-pages.pl "$(sed -n 's/^LISTEN_ADDRESS=//p' /etc/ha-cluster/app.env)" \
+        # In 0.3.0, the script has another extension.
+        timeout 25 /opt/ha-cluster/request-pages.* "$(sed -n 's/^LISTEN_ADDRESS=//p' /etc/ha-cluster/app.env)" \
             "$(sed -n 's/^LISTEN_PORT=//p' /etc/ha-cluster/app.env)" </etc/ha-cluster/pages 2>/dev/null || :
     fi
     if [ -z "$STATUS_ONLY" ] && [ -e /etc/ha-cluster/job-settings ]; then

@@ -117,6 +117,15 @@ has_newly_failing_scripts() {
     done
 }
 
+# A push installs the packages that the scripts need, but it comes after them, and only if a file has changed.
+install_script_packages() (
+    [ -e /etc/ha-cluster/app.env ] && ! command -v curl >/dev/null || exit 0
+    # shellcheck disable=SC2034 # for roles.sh
+    HERE=$NEW_DIR ROLLING_BACK=
+    # shellcheck source=/dev/null
+    . ./common.sh && . ./roles.sh && try_install_package curl
+)
+
 [ $# -eq 2 ] || {
     echo 'usage: upgrade.sh load-balancer|database|witness|store|app-server VERSION' >&2
     exit 2
@@ -143,6 +152,7 @@ if [ ! -d "$LIVE_DIR" ]; then
     exit 0
 fi
 
+install_script_packages || refuse_upgrade "the new scripts need curl, which apt cannot install; see /var/lib/ha-cluster/apt.log. Install curl, then run pulumi up again."
 if has_newly_failing_scripts "$NEW_DIR" "$LIVE_DIR"; then
     refuse_upgrade "the new$REGRESSED_SCRIPTS fails on this server, but the installed version ($(compute_scripts_checksum "$LIVE_DIR")) passes"
 fi

@@ -93,8 +93,8 @@ test("one server builds and shows its output at once, and the other gets an encr
 secret = open("/srv/app/current/out/secret", "rb").read()
 print(len(capture) > len(secret), any(secret[at:at + 32] in capture for at in range(0, 99000, 1000)))'`);
   assert.equal(found, "True False");
-  const plain = await copier.output(`curl -sS http://${site.target.servers[0]!.address}:9201/`);
-  assert.match(plain, /only sent encrypted/);
+  const plain = await copier.output(`curl -sSi http://${site.target.servers[0]!.address}:9201/running`);
+  assert.match(plain, /^HTTP\S+ 409 /, "a request without a key gets no release");
 });
 
 test("a changed variable is reported, and a rebuild from the sources outlasts a deployment of the same files", async () => {
@@ -110,7 +110,7 @@ test("a changed variable is reported, and a rebuild from the sources outlasts a 
 test("a server that cannot copy stops the deployment, and a build that never ran is repeated with new variables", async () => {
   await site.apps[0]!.output("systemctl stop app-release.socket");
   const output = assertExit(1, await site.cli("deploy", writeShop("v2")));
-  assert.match(output, /app2: cannot copy the build[^]*cannot connect to port 9201/);
+  assert.match(output, /app2: cannot copy the build[^]*connect.* port 9201/);
   assert.deepEqual(await countBuilds(), [1, 0]);
   await changeGroup({ environment: { BANNER: "green" } });
   await assertAllServeOneBuild(/^v1 blue/);

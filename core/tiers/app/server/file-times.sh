@@ -22,8 +22,8 @@ ask_peers_for_file_time() {
     [ -e "$APP_PEERS_FILE" ] || return 0
     while read -r peer; do
         {
-            [ "$(timeout 2 "$HERE/fetch-release.pl" "$peer" "$RELEASE_PORT" "$INCOMING/time-$peer" '' 'POST /time')" = "$1" ] &&
-                grep -xE '[0-9]{1,11}' "$INCOMING/time-$peer"
+            [ "$(request_release_service "$peer" 'POST /time' "$INCOMING/time-$peer" --max-time 2)" = "200 $1 " ] &&
+                grep -qxF '==> end' "$INCOMING/time-$peer" && grep -xE '[0-9]{1,11}' "$INCOMING/time-$peer"
         } 2>/dev/null 9>&- &
     done <"$APP_PEERS_FILE"
 }

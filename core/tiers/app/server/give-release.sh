@@ -4,12 +4,11 @@
 #
 #   GET /running?KEY     the running release (the target of /srv/app/current), as a tar stream. The stream is omitted
 #                        for the sample application, which every push includes
-#   POST /files/PATH?KEY the release PATH, as a tar stream. Older scripts refuse a POST, but answer any GET like GET /
+#   POST /files/PATH?KEY the release PATH, as a tar stream.
 #                        With ?DIGEST before ?KEY, the library folder is omitted if it has that checksum
 #   POST /build/PATH?KEY the build record of that release; see build-record.sh
 #   POST /time           the time of the running release's files, in plain text; see file-times.sh
 #   GET /alive           shows an election that this server is running; see job-election.sh
-#   GET /                the running release, unencrypted and compressed with gzip, for peers with older scripts
 #
 # KEY is an age(1) public key that the peer has generated for this request.
 #
@@ -61,14 +60,12 @@ send_error() {
 # application's user packs what it can write to, and root the rest. head removes the first archive's end marker.
 # shellcheck disable=SC2086 # one word per argument
 pack_release() {
-    local reader=as_app_user omitted='' digest
+    local omitted='' digest
     digest=$(read_release_record . $LIBRARY_DIGEST_FILE)
     case $request in *"?${digest:-none}?"*) omitted="-path ./$LIBRARY_FOLDER -prune -o" ;; esac
-    # During an upgrade from 0.2.0, this script arrives before the unit that lets it change its user.
-    setpriv --dump | grep -q '^Capability bounding set:.*setuid' || reader=
     # tar exits with 1 if a file changes while it is read.
     { find . $omitted $APP_WRITABLE -prune -print0 || kill $$; } |
-        { $reader tar -c --blocking-factor=1 --ignore-failed-read --null -T - || [ $? -eq 1 ] || kill $$; } | head -c -1024
+        { as_app_user tar -c --blocking-factor=1 --ignore-failed-read --null -T - || [ $? -eq 1 ] || kill $$; } | head -c -1024
     { find . $omitted $APP_WRITABLE -prune -o -print0 || kill $$; } | tar -c --no-recursion --null -T - || kill $$
 }
 
@@ -98,12 +95,10 @@ fi
 # Only a native key is accepted, because other recipients make age run a plugin.
 key=$(printf '%s\n' "$target" | sed -n 's/.*?\(age1[02-9a-z]\{58\}\)$/\1/p')
 target=${target%%\?*}
-# During an upgrade, this script arrives before the packages that it needs.
-{ command -v age && command -v zstd; } >/dev/null || key=
 case ${key:+encrypted}:$target in
 'encrypted:POST /files/releases/'* | 'encrypted:POST /build/releases/'*) path=${target#POST /*/} ;;
-*:POST*) send_error '409 Conflict' 'this server has no asset folders' ;;
-*) path=$running ;;
+'encrypted:GET /running') path=$running ;;
+*) send_error '409 Conflict' 'this server cannot answer that request' ;;
 esac
 case $path in
 /* | .* | */.* | *[!A-Za-z0-9._@+/-]* | releases)
@@ -113,11 +108,9 @@ esac
 cd -P "$root/$path" 2>/dev/null || send_error '409 Conflict' "its release $root/$path is no folder"
 # Detect a folder that was replaced with a symlink after its path was resolved.
 [ "$(pwd -P)" = "$root/$path" ] || send_error '409 Conflict' "its release $root/$path leads to $(pwd -P)"
-[ -n "$key" ] || ! has_release_record . $BUILD_RECORD_FILE ||
-    send_error '409 Conflict' 'its build is only sent encrypted: deploy with the current version of ha-cluster'
 [ "$running" != current ] || running=releases/current
 
-encode_body() { if [ -n "$key" ]; then { zstd -q -1 || kill $$; } | age -r "$key"; else gzip -1; fi; }
+encode_body() { { zstd -q -1 || kill $$; } | age -r "$key"; }
 
 send_headers '200 OK' application/octet-stream "Release: $running" "Told: $(cat $APPLIED_RELEASE_FILE 2>/dev/null || :)"
 case $target in

@@ -4,9 +4,9 @@
 set -eu
 
 PAGES_FILE=/etc/ha-cluster/pages # one URL per line; absent if every service has its own health check
-PAGE_BASELINE_FILE=$STATE/page-baseline # the output of request-pages.pl before the switch
+PAGE_BASELINE_FILE=$STATE/page-baseline # the output of request-pages.sh before the switch
 
-request_pages() { "$HERE/request-pages.pl" "$(setting "$APP_ENV" LISTEN_ADDRESS)" "$(setting "$APP_ENV" LISTEN_PORT)" <"$1"; }
+request_pages() { "$HERE/request-pages.sh" "$(setting "$APP_ENV" LISTEN_ADDRESS)" "$(setting "$APP_ENV" LISTEN_PORT)" <"$1"; }
 
 # page_record_baseline RELEASE URLS_FILE: records the pages' statuses before a switch to RELEASE. A first release may
 # still lack its data, and a rollback must never be blocked, so neither gets a baseline.

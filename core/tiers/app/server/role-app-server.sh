@@ -77,7 +77,7 @@ app_database_driver() {
 
 # A new server receives its secret files first. The application runtime is unknown then, and needs no packages yet.
 app_server_packages() {
-    printf '%s\n' age nftables zstd
+    printf '%s\n' age curl nftables zstd
     [ ! -e "$INCOMING/files$DEPLOY_KEYS_FILE" ] || printf '%s\n' python3 rsync sudo # rrsync needs Python
     shared_packages
     assets_packages

@@ -104,19 +104,46 @@ fetch_release_from_peers() {
 # Prints UPLOADED (the stack file's release) instead if the peer runs it too, or has not applied it yet. A peer that has
 # applied it but runs another release was rolled back by an operator, so the peer's release takes precedence.
 fetch_release() {
+    local request status path told
     (umask 022 && mkdir -p $APP_ROOT)
-    (umask 077 && age-keygen >$DOWNLOAD_KEY 2>/dev/null &&
-        "$HERE/fetch-release.pl" "$1" $RELEASE_PORT $DOWNLOAD_ARCHIVE "${3-}" "$2?$(age-keygen -y $DOWNLOAD_KEY)")
+    (umask 077 && age-keygen >$DOWNLOAD_KEY 2>/dev/null && : >$DOWNLOAD_ARCHIVE) || return 1
+    request="$2?$(age-keygen -y $DOWNLOAD_KEY)"
+    if [ -n "${3-}" ]; then
+        read -r status path told <<END
+$(request_release_service "$1" "$request" /dev/null --head)
+END
+        [ "$status" != 000 ] || return 1
+        if [ "$status" = 200 ] && { [ "$path" = "$3" ] || [ "$told" != "$3" ]; }; then echo "$3" && return; fi
+    fi
+    read -r status path _ <<END
+$(request_release_service "$1" "$request" $DOWNLOAD_ARCHIVE)
+END
+    if [ "$status" != 200 ]; then
+        head -c 1000 $DOWNLOAD_ARCHIVE | tr -c ' -~' ' ' >&2
+        case $status in '' | 000 | 403 | 503) return 1 ;; *) return 2 ;; esac
+    fi
+    if [ "$(tail -c 8 $DOWNLOAD_ARCHIVE | tr -d '\0')" != '==> end' ]; then
+        echo "incomplete transfer of $path: received only $(wc -c <$DOWNLOAD_ARCHIVE) bytes" >&2
+        return 2
+    fi
+    truncate -s -8 $DOWNLOAD_ARCHIVE
+    if [ -s $DOWNLOAD_ARCHIVE ] && ! head -n 1 $DOWNLOAD_ARCHIVE | grep -q '^age-'; then
+        echo "its scripts predate ha-cluster 0.3.0. First run pulumi up without adding or replacing a server" >&2
+        return 2
+    fi
+    echo "$path"
 }
 
-# Prints the content of the last download. A peer with older scripts sends it unencrypted, and compressed with gzip.
-decode_release_download() {
-    if [ "$(head -c 4 $DOWNLOAD_ARCHIVE | tr -d '\0')" = age- ]; then
-        age -d -i $DOWNLOAD_KEY $DOWNLOAD_ARCHIVE | zstd -dq
-    else
-        gzip -d <$DOWNLOAD_ARCHIVE
-    fi
+# request_release_service ADDRESS "METHOD PATH" FILE [CURL_OPTION…]: saves the body of a peer's response in FILE, and
+# prints "STATUS RELEASE TOLD"; see give-release.sh.
+request_release_service() {
+    local method="${2% *}" url="http://$1:$RELEASE_PORT${2#* }" file="$3"
+    shift 3
+    curl -qsSg --noproxy '*' --connect-timeout 5 --speed-limit 1 --speed-time 30 -X "$method" -o "$file" \
+        -w '%{http_code} %header{release} %header{told}' "$@" "$url"
 }
+
+decode_release_download() { age -d -i $DOWNLOAD_KEY $DOWNLOAD_ARCHIVE | zstd -dq; }
 
 # unpack_release PATH: checks the path of a peer's running release, and unpacks its download.
 unpack_release() {
