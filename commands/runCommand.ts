@@ -29,3 +29,6 @@ export function printAndReturnExitCode(message: string, exitCode: number): numbe
 export function notDeployedMessage(stackName: string): string {
   return `Stack ${stackName} has no servers yet. Deploy it with: pulumi up --stack ${stackName}`;
 }
+
+export const OUTDATED_SCRIPTS_MESSAGE =
+  "The servers still have the scripts of an ha-cluster release before 0.3.0. Run `pulumi up` first.";

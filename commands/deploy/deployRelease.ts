@@ -21,17 +21,15 @@ export async function deployRelease(connection: GroupConnection, local: LocalRel
     );
   return withDeploySessions(servers, async (sessions) => {
     await refuseNewPrivateFiles(sessions, local);
-    const running = sessions.map((session) => session.running);
+    const name = await installOnAll(sessions, group, local);
     // The same files must not bring back the build that a rebuild has replaced.
-    const names = (await installOnAll(sessions, group, local)).map(
-      (name) => running.find((each) => each !== name && stripRebuildSuffix(each) === name) ?? name,
-    );
-    const releases = new Map(sessions.map((session, index) => [session, names[index]!]));
-    const { commit } = local;
-    await rollOutRelease({ releases, commit, migrates: hasMigration, hasPeers: addresses.length > 1, force }, rotation);
-    if (sessions.some(({ hasStaleBuild }, index) => hasStaleBuild && running[index] === names[index]))
+    const release =
+      sessions.find(({ running }) => running !== name && stripRebuildSuffix(running) === name)?.running ?? name;
+    const rollout = { release, commit: local.commit, migrates: hasMigration, hasPeers: addresses.length > 1, force };
+    await rollOutRelease(sessions, rollout, rotation);
+    if (sessions.some(({ hasStaleBuild, running }) => hasStaleBuild && running === release))
       console.error(STALE_BUILD_WARNING);
-    return names[0]!;
+    return release;
   });
 }
 
@@ -43,8 +41,8 @@ async function refuseNewPrivateFiles(sessions: DeploySession[], local: LocalRele
   console.error(`warning: ${local.refusal}`);
 }
 
-/** Returns the release's name on each server. */
-async function installOnAll(sessions: DeploySession[], group: string, local: LocalRelease): Promise<string[]> {
+/** Returns the release's name. */
+async function installOnAll(sessions: DeploySession[], group: string, local: LocalRelease): Promise<string> {
   const names = await runOnAll(sessions, async (session) => {
     const started = performance.now();
     const summary = await uploadRelease(session, local);
@@ -52,9 +50,7 @@ async function installOnAll(sessions: DeploySession[], group: string, local: Loc
     printStep(session.name, summary, started);
     return name;
   });
-  // The name covers the build script, which differs on servers that an interrupted upgrade has not reached.
-  const isUpgraded = sessions.map(({ platform }) => platform !== undefined);
-  if (names.every((name, index) => name === names[isUpgraded.indexOf(isUpgraded[index]!)])) return names;
+  if (new Set(names).size === 1) return names[0]!;
   throw new DeployStepError(
     "The servers received different releases. Either files changed during the upload, or a `pulumi up` has changed the build settings on only some servers.",
   );

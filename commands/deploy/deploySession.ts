@@ -6,6 +6,7 @@ import { summarizeSshErrors } from "../../clients/ssh/sshClient.ts";
 import { parseServerReleases, type ServerReleases } from "../../core/tiers/app/runningRelease.ts";
 import type { ConnectedServer } from "./connectToGroup.ts";
 import { PROTOCOL_TOKENS } from "../../core/push/scriptConstants.ts";
+import { OUTDATED_SCRIPTS_MESSAGE } from "../runCommand.ts";
 
 const HEARTBEAT_MS = 5000;
 
@@ -85,10 +86,8 @@ async function openSession({ name, ssh: client }: ConnectedServer, closing: Abor
     return true;
   });
   const status = await readResult();
-  // Older servers would take a heartbeat for a step.
-  if (/^heartbeat$/m.test(status)) {
-    const heartbeat = setInterval(() => ssh.stdin.write("\n"), HEARTBEAT_MS).unref();
-    void closed.then(() => clearInterval(heartbeat));
-  }
+  if (!/^heartbeat$/m.test(status)) throw new DeployStepError(`${name}: ${OUTDATED_SCRIPTS_MESSAGE}`);
+  const heartbeat = setInterval(() => ssh.stdin.write("\n"), HEARTBEAT_MS).unref();
+  void closed.then(() => clearInterval(heartbeat));
   return { ...parseServerReleases(name, status), ssh: client, isUnsettled: /^unsettled$/m.test(status), run };
 }

@@ -13,8 +13,7 @@ const MAX_PARALLEL_COPIES = 10;
 export type RolloutServer = ServerReleases & Pick<DeploySession, "isUnsettled" | "run">;
 
 export interface ReleaseRollout {
-  /** The name of the release that each server is to run. */
-  releases: ReadonlyMap<RolloutServer, string>;
+  release: string;
   commit: string | undefined;
   migrates: boolean;
   /** Whether the group has more than one server, including unreachable ones. */
@@ -27,15 +26,18 @@ export interface ReleaseRollout {
  * Builds an installed release, migrates on one server, and then switches the servers one at a time. Work that an
  * earlier run has done is skipped.
  */
-export async function rollOutRelease(rollout: ReleaseRollout, rotation: RotationReader): Promise<void> {
-  const { releases, migrates, hasPeers, force } = rollout;
-  const servers = [...releases.keys()];
-  const inactive = servers.filter((server) => server.running !== releases.get(server));
+export async function rollOutRelease(
+  servers: readonly RolloutServer[],
+  rollout: ReleaseRollout,
+  rotation: RotationReader,
+): Promise<void> {
+  const { release, migrates, hasPeers, force } = rollout;
+  const inactive = servers.filter(({ running }) => running !== release);
   const pending = servers.filter((server) => inactive.includes(server) || server.isUnsettled);
   await buildOncePerPlatform(inactive, rollout);
   // No server switches before the migration has succeeded, so one that runs the release proves that it has.
   if (migrates && inactive.length === servers.length)
-    await runStep(servers.at(-1)!, `migrate ${releases.get(servers.at(-1)!)!}`, "ran the migration");
+    await runStep(servers.at(-1)!, `migrate ${release}`, "ran the migration");
   for (const { name, running } of servers.filter((each) => !pending.includes(each)))
     console.log(`${name}: already runs ${running}`);
   const ordered = await rotation.sortUnhealthyFirst(pending);
@@ -45,11 +47,9 @@ export async function rollOutRelease(rollout: ReleaseRollout, rotation: Rotation
       throw new DeployStepError(`${risk}.\n${RESTORE_PEERS_HINT}\nTo accept the interruption, add --force.`);
     if (risk) console.error(`${WARNING_PREFIX}${risk}`);
     const position = servers.length > 1 && server === ordered.at(-1) ? "last" : "";
-    await runStep(server, `deploy ${releases.get(server)!} ${position}`, `switched to ${releases.get(server)!}`);
+    await runStep(server, `deploy ${release} ${position}`, `switched to ${release}`);
   }
-  // During an interrupted upgrade, the same files can have two names.
-  const [release, ...others] = new Set(releases.values());
-  if (others.length === 0) await completeRollout(servers, release!);
+  await completeRollout(servers, release);
 }
 
 /** Tells the servers that all reachable ones run the release, so that the others catch up when they are back. */
@@ -63,17 +63,13 @@ export async function completeRollout(
   );
 }
 
-/** A server without a platform builds for itself, because of `buildOnEachServer` or its older scripts. */
-async function buildOncePerPlatform(servers: RolloutServer[], { releases, commit }: ReleaseRollout): Promise<void> {
+/** A server without a platform builds for itself, because of `buildOnEachServer`. */
+async function buildOncePerPlatform(servers: RolloutServer[], { release, commit }: ReleaseRollout): Promise<void> {
   const builders = servers.filter(
     (server) => server.platform === undefined || server === servers.find((each) => each.platform === server.platform),
   );
   const prepare = (server: RolloutServer, step: string, summary: string): Promise<void> =>
-    runStep(
-      server,
-      `${step} ${releases.get(server)!} ${commit ?? UNKNOWN_COMMIT}`,
-      `${summary} ${releases.get(server)!}`,
-    );
+    runStep(server, `${step} ${release} ${commit ?? UNKNOWN_COMMIT}`, `${summary} ${release}`);
   await runOnAll(builders, (server) => prepare(server, "stage", "prepared"));
   const others = servers.filter((server) => !builders.includes(server));
   while (others.length > 0)

@@ -31,6 +31,7 @@ import { addStackOptions, createMinimumNumberParser, type StackSelection, yesOpt
 import { printAndReturnExitCode } from "../runCommand.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
+import { requireSupportedScripts } from "../shared/deployedStack.ts";
 
 interface DrillOptions extends StackSelection {
   fault: string;
@@ -93,6 +94,7 @@ async function runDrillSubcommand(options: DrillOptions): Promise<number> {
   const site = await selectDrillSite(cloud);
   const stack = await site.openStack(stackName);
   const deployed = await stack.deployed();
+  requireSupportedScripts(deployed);
   const { config = raw, provider = { cloud, region } } = (await readProgramArgs(stack, raw, deployed)) ?? {};
   const plan = planDrilledCluster(config, stackName, deployedLayout(deployed));
   if (faultByName(options.fault).needs === "cloud" && plan.source === "dedicated")

@@ -21,6 +21,7 @@ import { type Subcommand, UsageError } from "../subcommand.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
 import { getAppGroupName } from "../../core/state/ServerFiles.ts";
 import { isOwnedMachine } from "../../core/state/inventory.ts";
+import { requireSupportedScripts } from "../shared/deployedStack.ts";
 
 interface PatchOptions extends StackSelection {
   only?: string[];
@@ -68,6 +69,7 @@ async function runPatchSubcommand(options: PatchOptions, args: string[]): Promis
   const stack = await openSelectedStack(options);
   const stackName = stack.options.name;
   const deployed = await readDeployedCluster(stack);
+  requireSupportedScripts(deployed);
   const servers = selectServersByName<PatchTarget>(deployed.machines, names);
   const refusal = findReasonToRefusePatching(stackName, deployed);
   if (refusal !== undefined) return printAndReturnExitCode(refusal, 1);

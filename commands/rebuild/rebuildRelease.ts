@@ -26,9 +26,8 @@ export async function rebuildRelease(
     running,
     servers.flatMap(({ installed }) => installed),
   );
-  const releases = new Map(servers.map((server) => [server, name]));
   const commit = origins?.[running]?.commit ?? undefined;
-  await rollOutRelease({ ...options, releases, commit, migrates: false }, rotation);
+  await rollOutRelease(servers, { ...options, release: name, commit, migrates: false }, rotation);
   return name;
 }
 

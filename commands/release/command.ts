@@ -26,6 +26,7 @@ import { printAndReturnExitCode } from "../runCommand.ts";
 import type { Subcommand } from "../subcommand.ts";
 import { withOperationLock } from "../shared/withOperationLock.ts";
 import { getAppGroupName } from "../../core/state/ServerFiles.ts";
+import { requireSupportedScripts } from "../shared/deployedStack.ts";
 
 interface ReleaseOptions extends DeployKeySelection {
   to?: string;
@@ -69,6 +70,7 @@ function runWithDeployKey({ to, json, ...selection }: ReleaseOptions): Promise<n
 async function runWithStack(options: ReleaseOptions): Promise<number> {
   const stack = await openSelectedStack(options);
   const deployed = await readDeployedCluster(stack);
+  requireSupportedScripts(deployed);
   const appServers = deployed.machines.filter(({ role }) => role === "app-server");
   const groups = [...new Set(appServers.map(getAppGroupName))];
   const groupList = groups.join(", ") || "none";

@@ -20,8 +20,6 @@ interface RestartOptions extends DeployKeySelection {
 
 /** The time limit for one server to drain, stop its workers, start again and pass its health checks. */
 const RESTART_TIMEOUT_SECONDS = 600;
-/** How a switch-release.sh that predates `--restart` exits. */
-const USAGE_EXIT_CODE = 2;
 
 export const subcommand: Subcommand<RestartOptions> = {
   define: (command) =>
@@ -74,8 +72,7 @@ async function restartOverSsh(ssh: SshClient, name: string): Promise<string> {
   const script = `${SERVER_SCRIPTS_DIR}/switch-release.sh --restart all`;
   const { code, stdout, stderr } = await ssh.run(name, script, { seconds: RESTART_TIMEOUT_SECONDS });
   if (code === 0) return stdout;
-  const cause = code === USAGE_EXIT_CODE ? "its scripts are from an older ha-cluster. Run: pulumi up" : stderr.trim();
-  throw new DeployStepError(`${name}: ${cause}`);
+  throw new DeployStepError(`${name}: ${stderr.trim()}`);
 }
 
 async function restartAndReport(

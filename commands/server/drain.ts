@@ -40,9 +40,6 @@ interface DrainOptions {
 /** The exit code of `rotation.sh drain` when no other server of the backend is up. */
 const EXIT_LAST_HEALTHY_SERVER = 3;
 
-/** The shell's exit code for a missing script. Servers deployed by an earlier release have no `rotation.sh`. */
-const EXIT_SCRIPT_MISSING = 127;
-
 export async function queryBackendStatesByBalancer({
   balancers,
   runRotationScript,
@@ -65,7 +62,6 @@ function parseBackendStatesOrError(result: ExecResult): RotationState | string {
 }
 
 function describeScriptFailure({ code, stderr }: ExecResult): string {
-  if (code === EXIT_SCRIPT_MISSING) return "rotation.sh is not installed yet; run `pulumi up` to install it";
   return stderr.trim().split("\n").at(-1) || `ssh exited with code ${code}`;
 }
 

@@ -34,7 +34,7 @@ async function runSshSubcommand(options: SshOptions, [name, ...args]: string[]):
   const command = args[0] === "--" ? args.slice(1) : args;
   if (command[0]?.startsWith("-"))
     throw new UsageError(`put ${command[0]} before the server name: ha-cluster ssh [options] ${name!} [command]`);
-  const { stack, deployed } = await openDeployedStack(options);
+  const { stack, deployed } = await openDeployedStack(options, { runsScripts: false });
   const { machines, sshAccess } = deployed;
   const server = machines.find((machine) => machine.name === name || machine.id === name)?.name;
   if (server === undefined)

@@ -75,6 +75,7 @@ import { BOOT_VOLUME_METADATA_KEYS } from "../../core/plan/serverMetadata.ts";
 import { type UrlProbeResult, probeUrl, probeUrlFromBalancer, lacksLocalRoute } from "./gather/endpoints.ts";
 import { readCloudDrift } from "./gather/readCloudDrift.ts";
 import { probeVipPorts, type VipPortProbe } from "./gather/vipPorts.ts";
+import { requireSupportedScripts } from "../shared/deployedStack.ts";
 
 /** Everything observed about the cluster. A query that failed is represented by its error. */
 export interface ClusterObservations {
@@ -110,6 +111,7 @@ export async function runVerification(stack: Stack): Promise<VerifyResult> {
   if (deployed.machines.length === 0) {
     throw new Error(`Stack ${stack.options.name} has no machines yet. Run pulumi up to create the cluster`);
   }
+  requireSupportedScripts(deployed);
   await using fleet = openSshToDeployedServers(deployed);
   const observations = await observeCluster(stack, fleet, deployed, exported, preview);
   // Stop after an interrupt such as Ctrl-C, or the aborted queries would be reported as unreachable servers.

@@ -2,7 +2,6 @@ import type { SampleAppFiles } from "../tiers/app/samples.ts";
 import { digestPem } from "../tiers/balancer/plan/certificateChain.ts";
 import type { Plan, PlannedServer } from "../plan/plan.ts";
 import { listDistinctSites, planServedSite } from "../tiers/balancer/plan/servedSite.ts";
-import { readServedSites } from "../state/legacy/readServedSites.ts";
 import { isBackendTransitionDue } from "../tiers/balancer/diff/backendTransition.ts";
 import type { Change } from "./change.ts";
 import type { Deployed } from "../state/deployed.ts";
@@ -158,7 +157,7 @@ export function createRolloutRecord(
       brought: plan.certificates.map(({ certificate }) => digestPem(certificate)),
       ...(before && { before }),
     },
-    served: listDistinctSites([planServedSite(plan), ...readServedSites({ rollout, configs })]),
+    served: listDistinctSites([planServedSite(plan), ...((Object.keys(configs).length > 0 && rollout.served) || [])]),
     expiredPermissions: { before: change.permissions.expired, after: listPermissionsUsedUp(change) },
   };
 }

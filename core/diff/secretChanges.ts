@@ -9,7 +9,6 @@ import {
 import type { Plan } from "../plan/plan.ts";
 import type { DerivedSecrets } from "../secrets/derive.ts";
 import type { Deployed, SecretFingerprints } from "../state/deployed.ts";
-import { readServedSites } from "../state/legacy/readServedSites.ts";
 
 type Fingerprinter = Pick<DerivedSecrets, "fingerprints">;
 
@@ -72,15 +71,14 @@ export function describeLostLogins(
   const before = deployed.rollout.secrets;
   if (before?.httpUsers === undefined || derived.fingerprints(JSON.stringify(httpUsers)).includes(before.httpUsers))
     return [];
-  const services = readServedSites(deployed).flatMap((site) =>
+  const services = (deployed.rollout.served ?? []).flatMap((site) =>
     Object.keys(site.services).filter((name) => site.services[name]!.needsPassword),
   );
   return sortUnique(services).flatMap((service) => {
     const key = `services.${service}.basicAuth`;
     const passwords = httpUsers[key];
     if (!passwords) return [];
-    if (!before.logins) return [`service ${service}: removed users and replaced passwords, if any, are REFUSED`];
-    const lost = Object.entries(before.logins[service] ?? {})
+    const lost = Object.entries(before.logins?.[service] ?? {})
       .filter(([user, old]) => !derived.fingerprints(fingerprintInput(key, user, passwords[user] ?? "")).includes(old))
       .map(([user]) => user);
     return lost.length === 0 ? [] : [`service ${service}: the current password of ${lost.join(", ")} is REFUSED`];

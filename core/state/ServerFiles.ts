@@ -16,7 +16,7 @@ export const FIREWALL_FILE = "/etc/nftables.conf";
 
 export interface DeployedBackend {
   name: string;
-  servers: (Bind & { name: string; maxConnections?: number })[];
+  servers: (Bind & { name: string })[];
 }
 
 export interface DeployedVrrpInstance {
@@ -136,13 +136,10 @@ export class ServerFiles {
   get backends(): DeployedBackend[] {
     return this.match(HAPROXY_CONFIG_PATH, /^backend (\S+)\n((?: .*\n)*)/gm).map(([name, body]) => ({
       name: name!,
-      servers: [...body!.matchAll(/^ +server (\S+) (\S+):(\d+)(?:.* maxconn (\d+))?/gm)].map(
-        ([, server, address, port, limit]) => ({
-          name: server!,
-          ...toEndpoint(address, port)!,
-          ...(limit && { maxConnections: Number(limit) }),
-        }),
-      ),
+      servers: [...body!.matchAll(/^ +server (\S+) (\S+):(\d+)/gm)].map(([, server, address, port]) => ({
+        name: server!,
+        ...toEndpoint(address, port)!,
+      })),
     }));
   }
 

@@ -180,7 +180,7 @@ export interface LastRollout {
   versions?: ActiveSecretVersions;
   /** Digests of the certificates that the load balancers may serve. Older ha-cluster versions did not record them. */
   certificates?: string[];
-  /** What the load balancers may be serving. Releases up to 0.2.0 did not record it; see readServedSites.ts. */
+  /** What the load balancers may be serving. Releases up to 0.2.0 did not record it. */
   served?: ServedSite[];
   /** Fingerprints of the secrets in the stack file. Older ha-cluster versions did not record them. */
   secrets?: SecretFingerprints;

@@ -28,7 +28,6 @@ import {
   DEDICATED_HOST_TYPE,
 } from "./resources.ts";
 import type { DeployedInventory, DeployedMachine, RecordedSshConnection } from "./inventory.ts";
-import { parseLegacyScripts } from "./legacy/olderRecords.ts";
 import { mapValues, omitUndefined } from "../base/collections.ts";
 import { parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
 
@@ -126,7 +125,7 @@ function parsePush(
     return instanceId === undefined || machine === instanceId ? command : undefined;
   });
   const { scriptVersion } = parseStep(scripts);
-  const installed = scriptVersion ? scriptsByVersion?.[scriptVersion] : parseLegacyScripts(readInput(scripts, "stdin"));
+  const installed = scriptsByVersion?.[scriptVersion ?? ""];
   return {
     files: withOwnSecrets([
       ...Object.entries(installed ?? {}).map(([name, text]) => describePushedScript(name, text)),

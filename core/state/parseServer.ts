@@ -13,7 +13,6 @@ import { StateIndex, readText } from "./StateIndex.ts";
 import { type StateResource, INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE } from "./resources.ts";
 import type { DeployedMachine } from "./inventory.ts";
 import { includesPushEvent, REMOVAL_REASON } from "./pushTriggers.ts";
-import { hasLegacyDecommissionScript } from "./legacy/olderRecords.ts";
 import { omitUndefined } from "../base/collections.ts";
 import { type DedicatedHostRecord, parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
 import { type Role } from "../plan/servers.ts";
@@ -53,7 +52,7 @@ export function parseServer(
     ...found,
     pushed: command("config") !== undefined,
     isHostKeyUnconfirmed: (found.firstHostKey !== undefined && !hasLoggedIn) || undefined,
-    supportsDecommission: scripts.scriptVersion !== undefined || hasLegacyDecommissionScript(command("scripts")),
+    supportsDecommission: scripts.scriptVersion !== undefined,
     user: hasLoggedIn ? scripts.login : found.user,
     labels,
     isDecommissioned:

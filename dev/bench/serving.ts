@@ -2,8 +2,7 @@ import { parseArgs } from "node:util";
 import { execOrThrow } from "../../clients/process/exec.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import { APPLICATIONS } from "../../test/machines/serving/harness/applications.ts";
-import { type ClusterSettings, renderCluster } from "../../test/machines/serving/harness/renderCluster.ts";
-import { RELEASE_WITHOUT_PROXY, renderWithRelease } from "../../test/machines/serving/harness/renderWithRelease.ts";
+import { renderCluster } from "../../test/machines/serving/harness/renderCluster.ts";
 import {
   buildServingStack,
   ServingCluster,
@@ -16,7 +15,7 @@ import { computeMinMedianMax, formatMarkdownTable, formatMedianAndRange } from "
 
 /*
  * Compares the throughput of the generated haproxy.cfg with a hand-written one without limits, in front of the same
- * application servers, and with the load balancer and application servers of an earlier release.
+ * application servers.
  * Usage, as root with wrk installed: npm run bench:serving -- [--runs N] [--seconds N] [RUNTIME…]
  */
 
@@ -47,13 +46,6 @@ backend web
 ${servers.map(({ id, internal, port }) => `    server ${id} ${internal}:${port} check\n`).join("")}`;
 }
 
-/** The group `old` runs the earlier release next to the current one, so that their runs can alternate. */
-function buildSettings(runtime: string, servers: "app" | "old"): ClusterSettings {
-  const group = { runtime, ...APPLICATIONS[runtime]!.keys };
-  const keys = { appServers: { app: group, old: group }, services: { web: { http: 80, servers } } };
-  return { stack: buildServingStack(runtime, keys), serverCount: SERVER_COUNT };
-}
-
 async function measureRate(cluster: ServingCluster, config: string, path: string, seconds: number): Promise<number> {
   await cluster.balancer.output(`cat >/etc/haproxy/haproxy.cfg <<'END'\n${config}END
 systemctl reset-failed haproxy && systemctl restart haproxy`);
@@ -66,15 +58,12 @@ systemctl reset-failed haproxy && systemctl restart haproxy`);
 }
 
 async function measureRuntime(runtime: string, runs: number, seconds: number): Promise<string[][]> {
-  const current = renderCluster(buildSettings(runtime, "app"));
-  const old = await renderWithRelease(RELEASE_WITHOUT_PROXY, buildSettings(runtime, "old"));
-  const configs = [current.haproxyConfig, renderHandWrittenConfig(current.plan), old.haproxyConfig];
+  const keys = { appServers: { app: { runtime, ...APPLICATIONS[runtime]!.keys } }, services: { web: { http: 80 } } };
+  const current = renderCluster({ stack: buildServingStack(runtime, keys), serverCount: SERVER_COUNT });
+  const configs = [current.haproxyConfig, renderHandWrittenConfig(current.plan)];
   const format = (figures: number[], decimals: number) => formatMedianAndRange(computeMinMedianMax(figures), decimals);
   const cluster = await ServingCluster.deploy(current);
   try {
-    await Promise.all(
-      old.plan.appServers.filter(({ group }) => group === "old").map((node) => cluster.deployApp(old, node)),
-    );
     // keepalived would give up the VIP whenever HAProxy restarts. The journal's rate limit would favor later runs.
     await cluster.balancer.output(`systemctl stop keepalived; ip address replace ${new URL(SITE_URL).host}/32 dev eth0
 echo RateLimitBurst=0 >>/etc/systemd/journald.conf; systemctl restart systemd-journald`);
@@ -112,9 +101,7 @@ async function main(): Promise<void> {
   const rows = [];
   for (const runtime of positionals.length > 0 ? positionals : ["php", "python"])
     rows.push(...(await measureRuntime(runtime, Number(values.runs), Number(values.seconds))));
-  console.log(
-    formatMarkdownTable(["", "requests/s", "ratio to hand-written", `ratio to ${RELEASE_WITHOUT_PROXY}`], rows),
-  );
+  console.log(formatMarkdownTable(["", "requests/s", "ratio to hand-written"], rows));
   console.log(
     `\nThe workers could serve the ${PAGE_MS} ms page ${(SERVER_COUNT * WORKERS * 1000) / PAGE_MS} times a second.`,
   );

@@ -24,10 +24,8 @@ import {
 import type { Machine } from "./harness/machine.ts";
 import { Site } from "./harness/site.ts";
 import { renderCluster } from "./serving/harness/renderCluster.ts";
-import { renderWithRelease } from "./serving/harness/renderWithRelease.ts";
 import { buildServingStack, SITE_URL } from "./serving/harness/servingCluster.ts";
 
-const RELEASE_WITHOUT_ACCESS_LOG = "a8e81376";
 const VIPS = [new URL(SITE_URL).host];
 const CLIENT = "203.0.113.58";
 
@@ -50,21 +48,21 @@ before(async () => {
   site.image ??= "debian-13";
   client = ExternalClient.create(site);
   balancers = await Promise.all(["lb-dc1", "lb-dc2"].map((name) => site.boot(name, ["external", "internal"])));
-  const old = await renderWithRelease(RELEASE_WITHOUT_ACCESS_LOG, buildSettings());
-  app = await SlowAppServer.start(site, old.plan.appServers[0]!.internal);
+  const { plan, bundles } = renderCluster(buildSettings());
+  app = await SlowAppServer.start(site, plan.appServers[0]!.internal);
   const secrets = balancerSecretsBundle(await generateCertificate(balancers[0]!, "www"));
   const { publicKey, privateKey } = new DerivedSecrets("of-the-tests-9xQ7-32-long-Lm4P-fGh2").clientKey(1);
   const sshAccess: SshAccess = { ssh: {}, sshKnownHosts: [], sshPrivateKey: toOpenSshPrivateKey(privateKey) };
   for (const machine of balancers) {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
-    assertDone(await machine.push("load-balancer", "files", old.bundles[machine.name]!));
+    assertDone(await machine.push("load-balancer", "files", bundles[machine.name]!));
     await untilMaster(balancers[0]!, VIPS);
     const hostKey = await machine.output(`set -e
       ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh
       useradd -m -s /bin/bash debian; mkdir ~debian/.ssh; echo '${publicKey}' >~debian/.ssh/authorized_keys
       echo 'debian ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/debian; echo "127.0.1.1 $(hostname)" >>/etc/hosts
       cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub`);
-    const address = old.plan.loadBalancers.find(({ id }) => id === machine.name)!.external.ipv4;
+    const address = plan.loadBalancers.find(({ id }) => id === machine.name)!.external.ipv4;
     sshAccess.ssh[machine.name] = `ssh debian@${address}`;
     sshAccess.sshKnownHosts.push(`${address} ${hostKey}`);
   }
@@ -109,21 +107,6 @@ function waitForLogs(options: AccessLogOptions, count: number): Promise<string[]
     { seconds: 60 },
   );
 }
-
-test("the upgrade that adds the access log fails no request", async () => {
-  const answers: string[] = [];
-  const upgraded = new AbortController();
-  const traffic = [1, 2, 3].map(async () => {
-    while (!upgraded.signal.aborted) answers.push(await client.get(SITE_URL, 10));
-  });
-  try {
-    for (const machine of balancers.toReversed()) await push(machine);
-  } finally {
-    upgraded.abort();
-    await Promise.all(traffic);
-  }
-  assert.deepEqual(new Set(answers), new Set(["served"]));
-});
 
 test("the load balancers' requests are merged by time and filtered, and stay out of the journal", async () => {
   const active = await findActiveBalancer();

@@ -1,17 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { join } from "node:path";
+import { computeScriptsVersion, renderScriptInstaller } from "../../core/push/render/scripts.ts";
+import { buildLocalAptRepositoryScript } from "../../dev/harness/packages.ts";
 import { ROOT } from "../../dev/harness/lab/paths.ts";
 import { until } from "../../clients/process/poll.ts";
-import {
-  type App,
-  bootApp,
-  legacyAppBundle,
-  APP_GROUP,
-  allowSampleApp,
-  pushApp,
-  NON_PEER_ADDRESS,
-} from "./harness/apps.ts";
+import { type App, bootApp, APP_GROUP, allowSampleApp, pushApp, NON_PEER_ADDRESS } from "./harness/apps.ts";
+import { readScripts } from "./harness/bundles.ts";
 import { assertDone, assertRefused } from "./harness/databases.ts";
 import type { Machine } from "./harness/machine.ts";
 import { type ShellResult, runSyncOrThrow, run } from "./harness/shell.ts";
@@ -253,17 +248,20 @@ ln -s releases/mine /srv/app/current`);
   assert.equal(await health(third, THIRD), "mine");
 });
 
-test("a server deployed by an older version gets the release service without an application restart", async () => {
-  third = await recreateServer(third, THIRD);
-  await third.output("mkdir -p /srv/app && ln -s releases/sample /srv/app/current");
-  assertDone(await pushApp(third, THIRD, legacyAppBundle(THIRD)));
-  const [pid, workers] = [await mainPid(third), `ps --no-headers -o pid --ppid ${await mainPid(third)}`];
-  const before = await third.output(workers);
-  assert.equal(await third.output(`ss -Hltn 'sport = :${PORT}'`), "");
-  assertDone(await pushApp(third, THIRD));
-  assert.deepEqual([await mainPid(third), await third.output(workers)], [pid, before]);
-  assert.notEqual(await third.output(`ss -Hltn 'sport = :${PORT}'`), "");
-  await third.output("systemctl stop app-release.socket");
+test("new scripts go live only once curl is installed, and a stopped release service is started, without a restart", async () => {
+  const pid = await mainPid(third);
+  const scripts = readScripts("app-server", THIRD.runtime);
+  const upgrade = (): Promise<ShellResult> =>
+    third.run(
+      `sh -s app-server ${computeScriptsVersion(scripts)}`,
+      renderScriptInstaller(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster"),
+    );
+  await third.output(buildLocalAptRepositoryScript([{ package: "curl", suffix: "" }]));
+  await third.output("dpkg --purge --force-depends curl && mv /root/repository /root/unreachable");
+  assert.match((await upgrade()).stderr, /refused.*curl/);
+  await third.output("mv /root/unreachable /root/repository");
+  assertDone(await upgrade());
+  await third.output("curl --version && systemctl stop app-release.socket");
   assert.match(assertDone(await pushApp(third, THIRD)).stdout, /app-release\.socket\n(.*\n)*.*configuration reapplied/);
   assert.equal(await mainPid(third), pid);
 });

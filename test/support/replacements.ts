@@ -9,7 +9,7 @@ import { checkDiff } from "../../core/diff/checkDiff.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { SECRETS } from "./changes.ts";
 import { dualStack, type RawStack, specOf } from "./specs.ts";
-import { stateOf } from "./state.ts";
+import { stateOf, withServedSite } from "./state.ts";
 import { parseDeployedState } from "../../core/state/parseState.ts";
 import type { StateResource } from "../../core/state/resources.ts";
 
@@ -22,7 +22,10 @@ export function diffAgainstDefault(
   cloud: CloudFacts = NO_CLOUD_FACTS,
   state: (all: StateResource[]) => StateResource[] = (all) => all,
 ) {
-  const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
+  const standing = withServedSite(
+    parseDeployedState(state(stateOf(createPlan(specOf(dualStack()))))),
+    createPlan(specOf(dualStack())),
+  );
   const spec = specOf(now);
   const planned = createPlan(spec);
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] };

@@ -2,11 +2,13 @@ import { managedServers } from "../../core/diff/change.ts";
 import { renderConfigTextByServer } from "../../core/diff/files.ts";
 import { internalSubnets } from "../../core/plan/addresses.ts";
 import type { Plan } from "../../core/plan/plan.ts";
+import { planServedSite } from "../../core/tiers/balancer/plan/servedSite.ts";
 import { SAMPLES } from "./samples.ts";
 import type { StateResource } from "../../core/state/resources.ts";
 import { ServerConfig } from "../../core/state/ServerFiles.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
 import { mapValues } from "../../core/base/collections.ts";
+import { formatInstallCommand } from "../../core/state/commandText.ts";
 
 const CLUSTER = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster";
 const COMPONENTS = {
@@ -66,8 +68,7 @@ export function stateOf(plan: Plan): StateResource[] {
           })),
         }),
         resource(component, "command:remote:Command", `${node.id}-scripts`, {
-          create: `sudo -n sh # as ${plan.sshUser}`,
-          stdin: "install_script farewell.sh",
+          create: `sudo -n ${formatInstallCommand(node.role, "0123456789ab")} # as ${plan.sshUser}`,
           triggers: [`id-of-${node.id}`],
         }),
         resource(component, "command:remote:Command", `${node.id}-secrets`, { create: "push" }),
@@ -87,6 +88,11 @@ export function stateOfHosts(plan: Plan): StateResource[] {
       inputs: { create: what === "scripts" ? "sh # as debian" : "push", ...(what === "config" && { stdin }) },
     })),
   );
+}
+
+/** Adds what `pulumi up` records about the plan's services, without which a summary reports an unknown impact. */
+export function withServedSite(deployed: Deployed, plan: Plan): Deployed {
+  return { ...deployed, rollout: { served: [planServedSite(plan)], ...deployed.rollout } };
 }
 
 export function toConfigs(bundles: Record<string, string>): Record<string, ServerConfig> {

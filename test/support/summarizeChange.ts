@@ -4,12 +4,15 @@ import { parseDeployedState } from "../../core/state/parseState.ts";
 import { summarizeDiff } from "../../core/diff/summarizeDiff.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { SAMPLES } from "./samples.ts";
-import { stateOf } from "./state.ts";
+import { stateOf, withServedSite } from "./state.ts";
 import { type RawStack, specOf } from "./specs.ts";
 
 /** Returns the preview summary for a change from one stack file to another. */
 export function summarizeChange(before: RawStack, now: RawStack): string {
-  const [deployed, planned] = [parseDeployedState(stateOf(createPlan(specOf(before)))), createPlan(specOf(now))];
+  const [deployed, planned] = [
+    withServedSite(parseDeployedState(stateOf(createPlan(specOf(before)))), createPlan(specOf(before))),
+    createPlan(specOf(now)),
+  ];
   return summarizeDiff(
     computeClusterChange(planned, deployed),
     deployed,

@@ -1,21 +1,10 @@
 import { INITIAL_SECRET_VERSIONS } from "../../config/spec.ts";
 import type { LastRollout, ActiveSecretVersions } from "../deployed.ts";
 import { StateIndex, readText, readInput } from "../StateIndex.ts";
-import { type StateResource, type PendingOperation, getUrnName, REMOTE_COMMAND_TYPE } from "../resources.ts";
+import { type PendingOperation, getUrnName, REMOTE_COMMAND_TYPE } from "../resources.ts";
 import { mapValues } from "../../base/collections.ts";
 
 /* Facts that earlier releases stored differently, or not at all. */
-
-/** Extracts the scripts by name from the installer that was stored before scripts had versions. */
-export function parseLegacyScripts(installer: string): Record<string, string> {
-  const scripts = [...installer.matchAll(/^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/gm)];
-  return Object.fromEntries(scripts.map(([, name, , text]) => [name!, text!]));
-}
-
-/** Only the later installers without a version contain the script that drains a server. */
-export function hasLegacyDecommissionScript(scripts: StateResource | undefined): boolean {
-  return readInput(scripts, "stdin").includes("farewell.sh");
-}
 
 /** The program's public key from the Nova key pair, for a cluster component that records none. */
 export function readLegacyPublicKey(state: StateIndex): string | undefined {

@@ -4,7 +4,6 @@ import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { appShellIn } from "../harness/application.ts";
 import { snapshotServers } from "../harness/deployedResources.ts";
 import { CLIENT, openTestStack, relaxedTimers, stackFile } from "../harness/support.ts";
-import { withoutFailedRequests } from "../harness/withoutFailedRequests.ts";
 import { Verifier } from "../harness/verifier.ts";
 import { serveRepository } from "../../support/vendor-packages/repository.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
@@ -21,7 +20,7 @@ for (const release of ["1ccc81ab", "65dddb98"])
     const { checkout, folder } = checkOutRelease(release);
     after(() => removeLeftovers());
 
-    test("the upgrade replaces no server, changes no secret, fails no request and loses no write", async (t) => {
+    test("the upgrade replaces no server, changes no secret and loses no write", async (t) => {
       const file = stackFile(checkout)
         .set("database", { engine: "postgresql", ...relaxedTimers({ leaderTtl: 20 }) })
         .set("stores", { redis: relaxedTimers({ downAfter: 3000 }) })
@@ -40,8 +39,7 @@ for (const release of ["1ccc81ab", "65dddb98"])
       const stack = await openTestStack(file, folder);
       const readPasswords = async () => (await Promise.all(STORES.map(readStorePasswords))).flat();
       const writing = async ([name, ...others]: string[]): Promise<void> => {
-        if (name === undefined)
-          await withoutFailedRequests(t, () => upWithoutLeaks(stack, readPasswords), { path: "/", perSecond: 1 });
+        if (name === undefined) await upWithoutLeaks(stack, readPasswords);
         else assert.equal(await countLostWrites(t, name, appShellIn("dc1"), () => writing(others)), 0, name);
       };
       await writing(STORES);

@@ -4,6 +4,4 @@ import { testUpgradeFrom } from "./testUpgradeFrom.ts";
 
 after(() => removeLeftovers());
 
-testUpgradeFrom("41a27bf", {
-  summary: /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/,
-});
+testUpgradeFrom("41a27bf", { summary: /dc1 +app-dc1-1: .*; the application restarts\n/ });

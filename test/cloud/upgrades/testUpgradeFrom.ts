@@ -76,6 +76,8 @@ export function testUpgradeFrom(
     const { checkout, folder } = checkOutRelease(release);
     // The first release has no backups.
     const isFirstRelease = release === "41a27bf";
+    // Only the upgrade from 0.3.0 must fail no request, and only its scripts work with our commands.
+    const isLatestRelease = release === "4de125c0";
     const token = `written-under-${release}`;
     let file: StackFile;
     let stack: Stack;
@@ -95,7 +97,11 @@ export function testUpgradeFrom(
       stack = await openTestStack(file, folder);
     });
 
-    if (!isFirstRelease)
+    if (!isLatestRelease)
+      test("`ha-cluster status` asks for the upgrade", () =>
+        assert.rejects(runCliOrFail("status", stack), /pulumi up/));
+
+    if (isLatestRelease)
       test("`ha-cluster status` works before the upgrade", async () => {
         const master = await cluster.waitForVrrpMaster(cluster.listVipAddresses(families));
         const output = await runCliOrFail("status", stack, "--json");
@@ -110,13 +116,14 @@ export function testUpgradeFrom(
       const { code, stdout, stderr } = await stack.preview();
       assert.equal(code, 0, stdout + stderr);
       assert.doesNotMatch(stdout.replaceAll(EXPECTED_DELETIONS, ""), /replace|STOPPED|DELETED|^ +- /m);
-      assert.doesNotMatch(stdout, /customers: (?!no impact|servers are briefly unavailable)/);
+      if (isLatestRelease) assert.doesNotMatch(stdout, /customers: (?!no impact|servers are briefly unavailable)/);
       if (summary) assert.match(stdout, summary);
     });
 
-    test("the upgrade replaces no server and fails no request", async (t) => {
+    test("the upgrade keeps the servers and the data, and fails no request if it starts from 0.3.0", async (t) => {
       // Each request to `/` writes a row.
-      await withoutFailedRequests(t, () => stack.up(), { families, ...(!isFirstRelease && { path: "/" }) });
+      if (isLatestRelease) await withoutFailedRequests(t, () => stack.up(), { families, path: "/" });
+      else await stack.up();
       assert.deepEqual(await snapshotServers(), built);
       assert.equal(await requestRow(token), 200);
       await stack.up(["--expect-no-changes"]);

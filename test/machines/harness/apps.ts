@@ -21,11 +21,6 @@ export const APP_GROUP = planned.appServers as [App, App, App];
 /** The address of a server in another group, which the firewall also admits. */
 export const NON_PEER_ADDRESS = "198.51.100.240";
 
-/** The bundle of an older ha-cluster version, without the peer list, the release service and the agent. */
-export function legacyAppBundle(node: App): string {
-  return bundleFiles(appFiles(node).filter(({ path }) => !/neighbours$|app-(release|agent)/.test(path)));
-}
-
 export function appFiles(node: App, services?: typeof spec.services): ConfigFile[] {
   return renderAppServerFiles(services ? createPlan({ ...spec, services }) : planned, node, readNodeFiles().samples);
 }

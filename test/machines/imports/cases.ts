@@ -94,7 +94,8 @@ export function importCases(engine: string): void {
   test("the server runs no client command, even if it is uploaded", async () => {
     const writer = requireNodeWithRole("writer", (await findTarget()).nodes);
     const input = Readable.from([gzipSync(smallDump("\\! touch /tmp/ran"))]);
-    const { code, stderr } = await writer.run("import try 1", { input });
+    assert.equal((await writer.run("import upload 1", { input })).code, 0);
+    const { code, stderr } = await writer.run("import test 1", { input: Readable.from([]) });
     assert.equal(code, 1);
     assert.match(stderr, /Unknown command|restricted/);
     await assertRowsUnchanged();

@@ -4,7 +4,15 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { parse, stringify } from "yaml";
 import { exec, type ExecResult } from "../../../clients/process/exec.ts";
-import { assertStillHas, type Config, listFields, releasedState, ROOT, STACKS } from "./released.ts";
+import {
+  assertStillHas,
+  type Config,
+  listFields,
+  releasedState,
+  ROOT,
+  STACKS,
+  type StateResource,
+} from "./released.ts";
 import { Sandbox } from "./sandbox.ts";
 import { createProgram, loadSubcommand, SUBCOMMANDS } from "../../../commands/program.ts";
 
@@ -118,6 +126,21 @@ describe("released flags", { concurrency: 2 }, () => {
   });
 });
 
+/** Commands refuse a state whose last run was made by a release before 0.3.0. */
+function asUpgraded(state: StateResource[]): StateResource[] {
+  const { rollout } = state.find(({ type }) => type === "ha-cluster:index:Cluster")!.outputs;
+  (rollout as { by: Config }).by["version"] = "0.3.0";
+  return state;
+}
+
+test("a command asks for `pulumi up` while the servers have the scripts of 0.2.0", async () => {
+  const sandbox = new Sandbox();
+  sandbox.setState(releasedState("a8e81376"));
+  const { code, stderr } = await runCli(sandbox, "status --stack acme");
+  assert.notEqual(code, 0);
+  assert.match(stderr, /pulumi up/);
+});
+
 describe("released output fields", { concurrency: 2 }, () => {
   test("plan", async () => {
     const sandbox = new Sandbox();
@@ -127,7 +150,7 @@ describe("released output fields", { concurrency: 2 }, () => {
 
   test("verify --json, with a state written by 1ccc81ab", async () => {
     const sandbox = new Sandbox();
-    const state = releasedState();
+    const state = asUpgraded(releasedState());
     // Without URLs, verify sends no HTTP request.
     Object.assign(state.find(({ type }) => type === "pulumi:pulumi:Stack")!.outputs, { urls: [], quorumRisk: "text" });
     sandbox.setState(state);
@@ -137,7 +160,7 @@ describe("released output fields", { concurrency: 2 }, () => {
 
   test("status --json, with a state written by 65dddb98", async () => {
     const sandbox = new Sandbox();
-    sandbox.setState(releasedState("65dddb98"));
+    sandbox.setState(asUpgraded(releasedState("65dddb98")));
     const { stdout } = await runCli(sandbox, "status --json --stack acme");
     assertStillHas("status-json", listFields("status", JSON.parse(stdout), /\.(reason|daysLeft|problems\[\]|server)$/));
   });

@@ -47,7 +47,6 @@ describe("the status service sends the released lines", () => {
       "founding not noted yet",
       "upgraded to 11.8",
       "streams with tls=used",
-      "room is left",
       "witness votes",
     ]);
   });

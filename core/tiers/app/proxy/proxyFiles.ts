@@ -16,7 +16,6 @@ import { renderProxyHaproxy } from "./renderProxyHaproxy.ts";
 // It passes static files and uploads to nginx. The queue is here because only the server knows how many workers it has,
 // and sees the requests of all services and load balancers.
 
-/** The scripts of earlier versions stop the unit of this name to free the group's port, which a downgrade relies on. */
 export const PROXY_UNIT = "app-static.service";
 
 export const PROXY_CONFIG_PATHS = {

@@ -6,13 +6,10 @@ APP_HEALTH_CHECKS=/etc/ha-cluster/health                   # one check per line:
 APP_HEALTH_SETTINGS=/etc/ha-cluster/health-settings # health check options; see render/healthChecks.ts
 HEALTH_BASELINE_FILE=$STATE/health-baseline                 # lines "PATH HOST": checks that returned 2xx before this change
 
-# app_health_setting KEY DEFAULT: prints a health check setting. During an upgrade from a version without the settings
-# file, reads the file that is about to be installed.
+# app_health_setting KEY DEFAULT: prints a health check setting.
 app_health_setting() {
-    local settings value
-    settings=$APP_HEALTH_SETTINGS
-    [ -e "$settings" ] || settings=$INCOMING/files$APP_HEALTH_SETTINGS
-    value=$(setting "$settings" "$1" 2>/dev/null)
+    local value
+    value=$(setting $APP_HEALTH_SETTINGS "$1" 2>/dev/null)
     echo "${value:-$2}"
 }
 

@@ -1,7 +1,7 @@
 #!/bin/sh
-# deploy-request.sh DEPLOYER SSHD_PID [REQUEST]: the forced command of a deploy key, and the only one that its account may
+# deploy-request.sh DEPLOYER SSHD_PID: the forced command of a deploy key, and the only one that its account may
 # run with sudo. DEPLOYER is the key's name. The client's untrusted command line is in SSH_ORIGINAL_COMMAND, because sudo
-# logs arguments. Only the keys that 0.2.0 installed pass it as REQUEST.
+# logs arguments.
 #
 #   settings                  prints the group's deployment settings as JSON
 #   list                      prints the releases; see switch-release.sh
@@ -57,7 +57,7 @@ print_app_logs() {
 }
 
 [ $# -ge 2 ] || refuse_request
-deployer=$1 sshd_pid=$2 request=${3-${SSH_ORIGINAL_COMMAND-}}
+deployer=$1 sshd_pid=$2 request=${SSH_ORIGINAL_COMMAND-}
 require_number "$sshd_pid"
 case $request in '' | *[!A-Za-z0-9\ +/=:,._-]*) refuse_request ;; esac
 # shellcheck disable=SC2086 # split into words, which contain no glob characters

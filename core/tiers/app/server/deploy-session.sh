@@ -3,7 +3,7 @@
 # that it sends, one per line. The output of each step ends with "==> EXIT_CODE". The input is untrusted.
 #
 #   status [heartbeat]      prints the releases, and "unsettled" if this server should switch before the others. With
-#                           "heartbeat", the client offers to send empty lines, and the server accepts with that word
+#                           "heartbeat", it first prints that word. The client must send empty lines while it waits
 #   resolve IMAGE           prints the digest that a registry has for a tag
 #   install PREFIX          turns the upload into a release, and prints its name
 #   stage RELEASE COMMIT    builds the release or copies its build, and records its origin
@@ -31,8 +31,7 @@ LOCK_HOLDER_FILE=$RUN/deployer
 STEP_STATUS_FILE=$RUN/deploy-step-status
 OPERATION_LOCK=$RUN/operation # see operation-lock.pl
 LOCK_WAIT_SECONDS=1800 # enough for another deployment's build and migration
-SILENCE_LIMIT_SECONDS=3600 # for older clients, which send nothing while other servers work
-HEARTBEAT_LIMIT_SECONDS=30
+SILENCE_LIMIT_SECONDS=30
 EXIT_LOCK_LOST='@EXIT_LOCK_LOST@'
 
 wait_for_operation() {
@@ -130,10 +129,7 @@ while read_session_request; do
     read -r step name detail <<END
 $REQUEST
 END
-    if [ "$step $name" = 'status heartbeat' ]; then
-        SILENCE_LIMIT_SECONDS=$HEARTBEAT_LIMIT_SECONDS
-        log heartbeat
-    fi
+    [ "$step $name" != 'status heartbeat' ] || log heartbeat
     echo 1 >"$STEP_STATUS_FILE"
     # tee keeps reading if the connection closes, so that no command fails by writing to it.
     set +e

@@ -1,25 +1,21 @@
 import type { Backend } from "../plan/haproxy.ts";
 import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../../../plan/plan.ts";
-import { BALANCE_WITH_QUEUE } from "../plan/planHaproxy.ts";
 import { HEALTH_CHECKS_FILE, HEALTH_SETTINGS_FILE, formatHealthCheckLine } from "../../app/render/healthChecks.ts";
 import { TARGET_RELEASE_FILE } from "../../app/release.ts";
-import { hasAsyncWebSockets, hasKnownKeepAlive } from "../../app/entryPoint.ts";
-import { PROXY_CONFIG_PATHS } from "../../app/proxy/proxyFiles.ts";
+import { hasKnownKeepAlive } from "../../app/entryPoint.ts";
 import type { Deployed } from "../../../state/deployed.ts";
 import type { HttpCheck } from "../plan/health.ts";
-import { type DeployedBackend, ServerConfig } from "../../../state/ServerFiles.ts";
+import { ServerConfig } from "../../../state/ServerFiles.ts";
 import { listPossiblyDeployedConfigs } from "../../../state/listPossiblyDeployedConfigs.ts";
 
 /**
- * HAProxy settings that fit both the old and the new application, for a run that changes its health check or entry point,
- * or installs its proxy. The load balancers get these settings first. Then the application servers are updated, and
- * only then the load balancers get their planned configuration.
+ * HAProxy settings that fit both the old and the new application, for a run that changes its health check or entry
+ * point. The load balancers get these settings first. Then the application servers are updated, and only then the load
+ * balancers get their planned configuration.
  */
 export interface BackendTransition {
   /** Names of the HAProxy backends whose health checks accept any HTTP status during this run. May be empty. */
   backends: string[];
-  /** The `maxconn` of each server that may not have its own queue yet, by `BACKEND/ADDRESS`. */
-  connectionLimits?: Record<string, number>;
   /** Addresses of the servers whose entry point change turns HAProxy's connection reuse on or off. */
   withoutReuse?: string[];
   /**
@@ -49,12 +45,8 @@ export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTr
           ),
       ),
   ).map(({ name }) => name);
-  const deployedBackends = plan.loadBalancers.flatMap(({ id }) => possibleConfigs(id)).flatMap((each) => each.backends);
   const transition = {
     backends,
-    connectionLimits: Object.fromEntries(
-      plan.appServers.flatMap((node) => planConnectionLimit(plan, node, possibleConfigs(node.id), deployedBackends)),
-    ),
     withoutReuse: plan.appServers
       .filter((node) => possibleConfigs(node.id).some((config) => changesKeepAliveSupport(node, config)))
       .map(({ internal }) => internal),
@@ -62,24 +54,6 @@ export function planBackendTransition(plan: Plan, deployed: Deployed): BackendTr
     label: `rollout ${deployed.rollout.number + 1}`,
   };
   return isBackendTransitionDue(transition) || previouslyTransitioned.length > 0 ? transition : undefined;
-}
-
-/**
- * Returns the deployed `maxconn` of a server that has no queue yet, whose health checks would otherwise wait behind
- * requests. A server with asynchronous WebSockets gets no limit, because they would use it up.
- */
-function planConnectionLimit(
-  plan: Plan,
-  node: PlannedAppServer,
-  configs: readonly ServerConfig[],
-  deployedBackends: readonly DeployedBackend[],
-): [key: string, limit: number][] {
-  if (hasAsyncWebSockets(node) || configs.every((config) => config.has(PROXY_CONFIG_PATHS.haproxy))) return [];
-  const queued = plan.loadBalancers[0]!.haproxy.backends.filter(({ serverQueue }) => serverQueue === "used");
-  return deployedBackends.flatMap(({ name, servers }): [string, number][] => {
-    const limit = servers.find(({ address }) => address === node.internal)?.maxConnections;
-    return limit && queued.some((each) => each.name === name) ? [[`${name}/${node.internal}`, limit]] : [];
-  });
 }
 
 function changesKeepAliveSupport(node: PlannedAppServer, config: ServerConfig): boolean {
@@ -99,29 +73,23 @@ function mayDeployedAppFailHealthCheck(check: HttpCheck, config: ServerConfig): 
 }
 
 export function isBackendTransitionDue(transition: BackendTransition | undefined): boolean {
-  const { backends = [], connectionLimits = {}, withoutReuse = [] } = transition ?? {};
-  return backends.length + Object.keys(connectionLimits).length + withoutReuse.length > 0;
+  const { backends = [], withoutReuse = [] } = transition ?? {};
+  return backends.length + withoutReuse.length > 0;
 }
 
 /** Returns a copy of the load balancer with the transitional settings in its backends. */
 export function withTransitionalBackends(
   node: PlannedLoadBalancer,
-  { backends: relaxed, connectionLimits = {}, withoutReuse = [] }: BackendTransition,
+  { backends: relaxed, withoutReuse = [] }: BackendTransition,
 ): PlannedLoadBalancer {
   const backends = node.haproxy.backends.map(({ reuse, ...backend }): Backend => {
     const { name, check, servers, options } = backend;
     const isReuseConfigured = options?.httpReuse !== undefined || options?.grpc === true;
     const keepsReuse = isReuseConfigured || !servers.some(({ address }) => withoutReuse.includes(address));
-    const isLimited = servers.some(({ address }) => connectionLimits[`${name}/${address}`]);
     return {
       ...backend,
-      ...(isLimited && { balance: options?.balance ?? BALANCE_WITH_QUEUE }),
       ...(reuse && keepsReuse && { reuse }),
       check: check.kind === "http" && relaxed.includes(name) ? { ...check, accepts: "any" } : check,
-      servers: servers.map((server) => {
-        const maxConnections = connectionLimits[`${name}/${server.address}`];
-        return maxConnections ? { ...server, maxConnections } : server;
-      }),
     };
   });
   return { ...node, haproxy: { ...node.haproxy, backends } };

@@ -8,7 +8,7 @@ import {
   parseNetwork,
 } from "../../../config/ip.ts";
 import { toPublicAddress } from "../../../plan/addresses.ts";
-import { digestPem } from "../plan/certificateChain.ts";
+import { HAPROXY_CONFIG_PATH } from "../../../hosts/ownConfigFiles.ts";
 import type { Plan } from "../../../plan/plan.ts";
 import { matchesRequest } from "../plan/routing.ts";
 import {
@@ -19,7 +19,6 @@ import {
   type ServedSite,
 } from "../plan/servedSite.ts";
 import type { Deployed } from "../../../state/deployed.ts";
-import { readServedSites } from "../../../state/legacy/readServedSites.ts";
 
 /** A request that stands for all those that the old and the new routes treat alike. */
 interface SampleRequest extends Pick<ServedRoute, "scheme" | "port"> {
@@ -38,20 +37,16 @@ const MAX_LISTED = 6;
  * Describes who loses access to what, by sending sample requests through what is served now and what the plan serves.
  * Empty if the plan only adds.
  */
-export function describeLostAccess(plan: Plan, deployed: Pick<Deployed, "configs" | "rollout">): string[] {
+export function describeLostAccess(plan: Plan, { configs, rollout }: Pick<Deployed, "configs" | "rollout">): string[] {
+  if (!Object.values(configs).some((config) => config.has(HAPROXY_CONFIG_PATH))) return [];
+  if (!rollout.served)
+    return ["impact UNKNOWN, because the state does not record what is served; review `pulumi preview --diff`"];
   const after = planServedSite(plan);
-  // Releases that recorded no names did record digests, which show the certificates that stay the same.
-  const unchanged = plan.certificates
-    .filter(({ certificate }) => deployed.rollout.certificates?.includes(digestPem(certificate)) ?? true)
-    .map(({ name }) => name);
-  const lines = readServedSites(deployed).flatMap((site) => {
-    const certificates = Object.entries(site.certificates).map(
-      ([name, each]) => [name, !each.names && unchanged.includes(name) ? after.certificates[name]! : each] as const,
-    );
-    const before = { ...site, certificates: Object.fromEntries(certificates) };
-    if (listDistinctSites([before, after]).length === 1) return [];
-    return [...compareRoutes(plan, before, after), ...compareClientLimits(before, after)];
-  });
+  const lines = rollout.served.flatMap((before) =>
+    listDistinctSites([before, after]).length === 1
+      ? []
+      : [...compareRoutes(plan, before, after), ...compareClientLimits(before, after)],
+  );
   return [...new Set(lines)];
 }
 
@@ -164,10 +159,6 @@ function compareCertificates(
     from.certificates.map((name) => before.certificates[name]!),
     to.certificates.map((name) => ({ name, ...after.certificates[name]! })),
   ];
-  if (old.some(({ names }) => !names)) {
-    const names = sortUnique(now.flatMap((each) => each.names ?? []));
-    return [`the certificate changes; clients REJECT it for names other than ${formatList(names)}`];
-  }
   const covers = ({ names = [] }: { names?: string[] }): boolean =>
     names.includes(host) || names.includes(host.replace(/^[^.]+/, "*"));
   const [oldMatches, matches] = [old.filter(covers), now.filter(covers)];

@@ -343,7 +343,7 @@ function planServerQueue(
  * The algorithm for servers with a connection limit. While requests are queued, `roundrobin` queues each new one
  * without looking for a free server, so a server that returns from a drain would stay idle.
  */
-export const BALANCE_WITH_QUEUE = "leastconn";
+const BALANCE_WITH_QUEUE = "leastconn";
 
 function planServiceBackend(
   spec: Spec,

@@ -99,7 +99,7 @@ export function listDistinctSites(sites: readonly ServedSite[]): ServedSite[] {
 }
 
 /** Of the operator's own files, only the endpoints on which HAProxy listens are known. */
-export function describeOwnConfigSite(listeners: { address: string; port: number }[], files: string[]): ServedSite {
+function describeOwnConfigSite(listeners: { address: string; port: number }[], files: string[]): ServedSite {
   const unique = new Map(listeners.map((each) => [`${each.address} ${each.port}`, each]));
   return {
     routes: [...unique.values()].map(({ address, port }) => ({
@@ -116,7 +116,7 @@ export function describeOwnConfigSite(listeners: { address: string; port: number
 }
 
 /** Hashes lines or whole files, in any order. */
-export function digestHandwritten(texts: readonly string[]): string {
+function digestHandwritten(texts: readonly string[]): string {
   return createHash("sha256")
     .update(sortUnique(stripComments(texts)).join("\n"))
     .digest("hex")
@@ -128,7 +128,7 @@ function stripComments(lines: readonly string[]): string[] {
 }
 
 /** The name of the certificate that is installed at this path. */
-export function parseCertificateName(path: string): string {
+function parseCertificateName(path: string): string {
   return path.replace(/^.*\/|\.pem$/g, "");
 }
 
@@ -190,7 +190,7 @@ function describeService(backend: Backend): ServedService {
   };
 }
 
-export function describeProtocol(tlsHost: string | undefined, isHttp2: boolean, proxy: string | undefined): string[] {
+function describeProtocol(tlsHost: string | undefined, isHttp2: boolean, proxy: string | undefined): string[] {
   return [tlsHost && `TLS for ${tlsHost}`, isHttp2 && "HTTP/2", proxy && `PROXY protocol ${proxy}`].filter(
     (each) => typeof each === "string",
   );

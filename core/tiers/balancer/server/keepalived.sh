@@ -19,7 +19,6 @@ CHECKER_SETTINGS=/etc/ha-cluster/checker
 keepalived_hand_over_vips() {
     if [ -e "$MAINTENANCE_MARKER" ] || [ ! -e "$RUN/master" ] || ! holds_any_vip; then return 0; fi
     prepare_for_vip_successor
-    [ ! -e /sys/class/net/ha-relay ] || "$HERE/relay.sh" sysctls # an older release may have set up the relay
     # Save the mtime before the marker appears, or it could be that of an operator's `touch`.
     echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER.new"
     stat -c %y "$MAINTENANCE_MARKER.new" >"$MAINTENANCE_MTIME_FILE"
@@ -99,8 +98,6 @@ keepalived_remove_checker() {
 
 keepalived_apply_config() {
     keepalived_configure_checker
-    # Older releases left this file empty, but keepalived now reads it. The lock is that of notify.sh.
-    flock "$RUN/notify.lock" sh -c "[ ! -e $RUN/master ] || [ -s $RUN/master ] || echo 1 >$RUN/master"
     if ! is_managed_file $KEEPALIVED_CONFIG; then
         systemctl -q disable --now keepalived
         rm -f "$RUN"/group-*

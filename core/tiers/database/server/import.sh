@@ -5,7 +5,6 @@
 #   upload ID           stores the gzipped SQL on its standard input
 #   test ID             stores the database's setup (see dump.ts) on its standard input, loads the SQL into a scratch
 #                       instance, and prints warnings
-#   try ID              `upload`, then `test` without a setup; the CLI of earlier releases calls it
 #   replace ID [force]  while applications are locked out: replaces the database with the stored SQL, and ends the
 #                       lockout. Without `force` the database must be empty. Exit code 3: the import failed, and the
 #                       database has its previous data
@@ -32,11 +31,8 @@ import() {
     IMPORT_FILE=$IMPORT_DIR/upload-${2-}.sql.gz IMPORT_SETUP=$IMPORT_DIR/upload-${2-}.setup
     case $1 in
     count) call_backup_hook count_schema_objects ;;
-    upload | test | try)
-        require_backup_lock
-        [ "$1" = test ] || import_receive_dump
-        [ "$1" = upload ] || import_dry_run
-        ;;
+    upload) require_backup_lock; import_receive_dump ;;
+    test) require_backup_lock; import_dry_run ;;
     replace) import_over_database "${3-}" ;;
     remove) rm -f "$IMPORT_FILE" "$IMPORT_SETUP" ;;
     *) fail "Unknown import command: $1" ;;

@@ -8,8 +8,6 @@ import { renderHaproxy } from "../../../../core/tiers/balancer/render/haproxy.ts
 import { type Scripts, selectScriptsForRole } from "../../../../core/push/render/scripts.ts";
 import { readNodeFiles } from "../../../../core/push/readNodeFiles.ts";
 
-// renderWithRelease.ts also runs this file in an earlier version, so it imports only from core/.
-
 export interface ClusterSettings {
   stack: Record<string, unknown>;
   /** How many servers of each group run. */

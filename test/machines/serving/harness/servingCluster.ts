@@ -42,7 +42,7 @@ export async function writeFiles(machine: Machine, folder: string, files: Record
   assertDone(await machine.run(`rm -rf ${folder} && sh -e`, commands.join("\n")));
 }
 
-export function installAppScripts(machine: Machine, { appScripts }: RenderedCluster): Promise<void> {
+function installAppScripts(machine: Machine, { appScripts }: RenderedCluster): Promise<void> {
   return writeFiles(machine, "/opt/ha-cluster", appScripts);
 }
 

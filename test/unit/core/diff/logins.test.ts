@@ -9,7 +9,7 @@ import { validate } from "../../../../core/config/validate.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { findChangeProblems, SECRETS } from "../../../support/changes.ts";
 import { dualStack, type RawStack, specOf } from "../../../support/specs.ts";
-import { stateOf } from "../../../support/state.ts";
+import { stateOf, withServedSite } from "../../../support/state.ts";
 import { SAMPLES } from "../../../support/samples.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";
@@ -177,7 +177,10 @@ describe("changing the SSH user", () => {
   });
 
   test("the summary lists the login step for each server", () => {
-    const standing = parseDeployedState(stateOf(createPlan(specOf(stackWithUser("debian")))));
+    const standing = withServedSite(
+      parseDeployedState(stateOf(createPlan(specOf(stackWithUser("debian"))))),
+      createPlan(specOf(stackWithUser("debian"))),
+    );
     const planned = createPlan(validate(stackWithUser("ops"), "dev", deployedLayout(standing)).spec!);
     const lines = summarizeDiff(
       computeClusterChange(planned, standing),
@@ -259,7 +262,7 @@ class KeyRotationSimulator {
       type: "command:remote:Command",
       inputs: { create },
     }));
-    return parseDeployedState([...state, ...commands, ...components]);
+    return withServedSite(parseDeployedState([...state, ...commands, ...components]), DEPLOYED_PLAN);
   }
 
   /** Simulates `pulumi up` for `steps` steps. The last step is saved in the state only if `isLastStepSaved`. */

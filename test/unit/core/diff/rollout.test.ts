@@ -8,7 +8,7 @@ import { declareInRolloutOrder } from "../../../../components/rolloutOrder.ts";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { dualStack, stackOnExistingHosts, specOf } from "../../../support/specs.ts";
-import { stateOf, stateOfHosts } from "../../../support/state.ts";
+import { stateOf, stateOfHosts, withServedSite } from "../../../support/state.ts";
 import { SAMPLES } from "../../../support/samples.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import { computePushTrigger } from "../../../../core/state/pushTriggers.ts";
@@ -82,7 +82,10 @@ describe("an interrupted run", () => {
   test("adds a caveat to the customer impact of an otherwise harmless change", () => {
     const now = createPlan(specOf(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } })));
     const told = (ended: number): string => {
-      const standing = parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, ended)]);
+      const standing = withServedSite(
+        parseDeployedState([...stateOf(DEPLOYED_PLAN), ...rolloutResources(EMPTY_ROLLOUT, ended)]),
+        DEPLOYED_PLAN,
+      );
       return summarizeDiff(computeClusterChange(now, standing), standing, renderConfigTextByServer(now, SAMPLES)).at(
         -1,
       )!;

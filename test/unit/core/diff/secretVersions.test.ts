@@ -19,7 +19,7 @@ import {
   type RawStack,
   specOf,
 } from "../../../support/specs.ts";
-import { stateOf } from "../../../support/state.ts";
+import { stateOf, withServedSite } from "../../../support/state.ts";
 import { SAMPLES } from "../../../support/samples.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";
@@ -189,7 +189,7 @@ describe("rotating the database password", () => {
   });
 
   test("the summary describes the database password rotation", () => {
-    const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
+    const [now, standing] = [withPassword(2), withServedSite(parseDeployedState(MACHINES), DEPLOYED_PLAN)];
     const lines = summarizeDiff(
       computeClusterChange(now, standing),
       standing,

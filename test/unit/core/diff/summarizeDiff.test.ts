@@ -7,7 +7,7 @@ import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
 import { validate } from "../../../../core/config/validate.ts";
 import { createPlan } from "../../../../core/plan/plan.ts";
 import { dualStack, ipv4Only, type RawStack, specOf } from "../../../support/specs.ts";
-import { stateOf } from "../../../support/state.ts";
+import { stateOf, withServedSite } from "../../../support/state.ts";
 import { SAMPLES } from "../../../support/samples.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";
@@ -21,7 +21,10 @@ function summarizeStackChange(
   before: RawStack = dualStack(),
   state: (all: StateResource[]) => StateResource[] = (all) => all,
 ): string[] {
-  const standing = parseDeployedState(state(stateOf(createPlan(specOf(before)))));
+  const standing = withServedSite(
+    parseDeployedState(state(stateOf(createPlan(specOf(before))))),
+    createPlan(specOf(before)),
+  );
   const planned = createPlan(validate(now, "dev", deployedLayout(standing)).spec!);
   return summarizeDiff(computeClusterChange(planned, standing), standing, renderConfigTextByServer(planned, SAMPLES));
 }

@@ -24,7 +24,7 @@ import { SAMPLES } from "../../../support/samples.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";
 import { findCompatibleVrrpSettings, getPlannedVrrpSettings } from "../../../../core/tiers/balancer/diff/adverts.ts";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff.ts";
-import { stateOf } from "../../../support/state.ts";
+import { stateOf, withServedSite } from "../../../support/state.ts";
 import type { StateResource } from "../../../../core/state/resources.ts";
 
 const withSecondCertificate = {
@@ -212,7 +212,7 @@ describe("changing the external network", () => {
 
   test("the summary shows each load balancer's transitional configuration", () => {
     const now = planFor(stackWithNewPrefix());
-    const standing = parseDeployedState(stateOf(planFor(dualStack())));
+    const standing = withServedSite(parseDeployedState(stateOf(planFor(dualStack()))), planFor(dualStack()));
     const said = summarizeDiff(computeClusterChange(now, standing), standing, renderConfigTextByServer(now, SAMPLES));
     assert.match(
       said.join("\n"),

@@ -29,12 +29,12 @@ const PLANS = fc
       database: { engine: "galera", ...database },
       vrrp: { transport },
     };
-    return { plan: createPlan(specOf(stack(keys))), limit, tls: "tls" in database ? database.tls : "none" };
+    return { plan: createPlan(specOf(stack(keys))), tls: "tls" in database ? database.tls : "none" };
   });
 
 test("the facts that are read from rendered files are those of the plan", async () => {
   await fc.assert(
-    fc.property(PLANS, ({ plan, limit, tls }) => {
+    fc.property(PLANS, ({ plan, tls }) => {
       const configs = toConfigs(renderConfigTextByServer(plan, SAMPLES));
       const { address, port, readPort } = plan.database!;
       const [balancer, app, database] = [plan.loadBalancers[1]!, plan.appServers[1]!, plan.databases[1]!];
@@ -62,7 +62,6 @@ test("the facts that are read from rendered files are those of the plan", async 
             name: each.hostname,
             address: each.internal,
             port: app.port,
-            maxConnections: limit,
           })),
         ),
       );

@@ -4,7 +4,6 @@
 # address, and the internal network has no IPv6.
 #
 #   relay.sh up       applies /etc/ha-cluster/relay; idempotent
-#   relay.sh sysctls  applies only the kernel settings that the device needs
 #   relay.sh down     removes the device, routes and rules
 set -eu
 
@@ -143,10 +142,9 @@ tear_down_relay() {
 
 case "$1" in
 up) set_up_relay ;;
-sysctls) disable_reverse_path_filter ;;
 down) tear_down_relay ;;
 *)
-    echo "usage: relay.sh up|sysctls|down" >&2
+    echo "usage: relay.sh up|down" >&2
     exit 2
     ;;
 esac

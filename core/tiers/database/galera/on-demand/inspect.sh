@@ -13,12 +13,10 @@ echo "SELECT CONCAT('unreplicated ', GROUP_CONCAT(CONCAT_WS(':', engine, IFNULL(
     FROM information_schema.tables WHERE engine <> 'InnoDB' AND table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
     HAVING COUNT(*) > 0" |
     timeout 10 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --connect-timeout=2 --batch --skip-column-names 2>/dev/null || :
-if [ -e /opt/ha-cluster/galera-primary-keys.sh ]; then
-    # shellcheck source=/dev/null
-    (. /opt/ha-cluster/galera-primary-keys.sh && galera_missing_primary_keys_query "NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')") |
-        timeout 5 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --connect-timeout=2 --default-character-set=utf8mb4 --batch --skip-column-names 2>/dev/null |
-        awk '{ print "no-primary-key-" NR, $0 }'
-fi
+# shellcheck source=/dev/null
+(. /opt/ha-cluster/galera-primary-keys.sh && galera_missing_primary_keys_query "NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')") |
+    timeout 5 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --connect-timeout=2 --default-character-set=utf8mb4 --batch --skip-column-names 2>/dev/null |
+    awk '{ print "no-primary-key-" NR, $0 }'
 
 # A checksum of each replicated table's columns, indexes and constraints, as DATABASE:TABLE:CHECKSUM with the names in
 # hexadecimal. It is one line, so that a query that times out prints no partial list.

@@ -34,9 +34,8 @@ STATUS_POSITION='has' # followed by the node's replication position and state: "
 STATUS_BOOTSTRAPS='founded at' # followed by the cluster's past bootstraps; see history_list_bootstraps
 STATUS_BOOTSTRAP_PENDING='founding not noted yet'
 STATUS_DATA_VERSION='upgraded to' # followed by the MariaDB version that last upgraded the data
-STATUS_STREAMING='streams with' # read only by earlier releases
+STATUS_STREAMING='streams with' # read only by 0.3.0
 STATUS_PEER_TLS='peer tls' # followed by the node's stage; see database-peer-tls.sh
-STATUS_HAS_DISK_SPACE='room is left' # read only by earlier releases
 STATUS_WITNESS_VOTES='witness votes'
 STATUS_FIRST_MEMBER='@STATUS_FIRST_MEMBER@'
 STATUS_VIEW='view' # followed by the last Galera membership view; see history_last_membership_view
@@ -129,7 +128,6 @@ mariadb_server_version() { mariadbd --no-defaults --version | sed 's/.* Ver \([0
 galera_is_older_version() { ! printf '%s\n' "$2" "$1" | sort -CV; }
 
 # history_list_peer_bootstraps CONDITION: prints the bootstrap records of the matching peers (see galera_filter_peers).
-# Peers with older scripts report none.
 history_list_peer_bootstraps() {
     local peer
     for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_BOOTSTRAPS"; done | tr ' ' '\n' | sort -u
@@ -151,8 +149,7 @@ history_last_membership_view() {
     ' $GVWSTATE
 }
 
-# history_peer_membership_views CONDITION: prints the last Galera membership view of each matching peer. Peers with older scripts
-# report none.
+# history_peer_membership_views CONDITION: prints the last Galera membership view of each matching peer.
 history_peer_membership_views() {
     local peer
     for peer in $(galera_filter_peers "$1"); do galera_peer_status_value "$peer" "$STATUS_VIEW"; done
@@ -182,8 +179,8 @@ galera_mark_safe_to_bootstrap() { sed -i 's/^safe_to_bootstrap:.*/safe_to_bootst
 #   outvoted              running without quorum
 #   unsure                stopped, with a zero UUID in grastate.dat
 #   waiting               any other state
-# Older scripts report no position, which gives "primary unknown" or "old unknown". A refused connection gives
-# "closed -", and no response gives "silent -".
+# A refused connection gives "closed -". Any other failure gives "silent -", so the peer may have data. The first release
+# reports no position: a synced node of it gives "primary unknown", and can be joined.
 galera_query_peer() {
     local synced response peer_state
     synced=yes
@@ -194,11 +191,7 @@ galera_query_peer() {
     elif [ -n "$synced" ]; then
         echo 'primary unknown'
     else
-        case $response in
-        HTTP/*) echo 'old unknown' ;;
-        *refused*) echo 'closed -' ;;
-        *) echo 'silent -' ;;
-        esac
+        case $response in *refused*) echo 'closed -' ;; *) echo 'silent -' ;; esac
     fi
 }
 
@@ -236,7 +229,6 @@ galera_describe_nodes() {
             mode = $(NF - 1); data = $NF; sub(/ [^ ]+ [^ ]+$/, "")
             if (mode == "closed") summary = "has no status service"
             else if (mode == "silent") summary = "is unreachable"
-            else if (mode == "old") summary = "runs older scripts that do not report its position"
             else if (data == "nothing") summary = "has no data"
             else summary = "has " data
             if (mode == "primary") summary = summary ", in a running cluster"
@@ -285,11 +277,10 @@ check_empty_bootstrap() {
 
 # Sets WAIT_REASON if this node must not restart the cluster from its existing data.
 check_bootstrap_from_data() {
-    local foreign_peers newer_peers unknown_peers last_stopped
+    local foreign_peers newer_peers last_stopped
     set -- "${OWN_POSITION%:*}" "${OWN_POSITION#*:}"
     foreign_peers=$(galera_filter_peers "$PEER_HAS_OTHER_UUID" "$@")
     newer_peers=$(galera_filter_peers "$PEER_HAS_NEWER_DATA" "$@")
-    unknown_peers=$(galera_filter_peers 'uuid == "unknown"')
     last_stopped=$(galera_filter_peers 'mode == "marked"')
     if [ -n "$foreign_peers" ]; then
         WAIT_REASON="$foreign_peers has data from a different cluster"
@@ -307,8 +298,6 @@ check_bootstrap_from_data() {
         check_bootstrap_with_witness "$@"
     elif ! galera_is_safe_to_bootstrap; then
         WAIT_REASON="no reachable node is marked safe_to_bootstrap"
-    elif [ -n "$unknown_peers" ]; then
-        WAIT_REASON="$unknown_peers still has the scripts of an older ha-cluster version"
     else
         check_unreachable_peers
     fi

@@ -99,8 +99,6 @@ $STATUS_STREAMING tls=$(setting $LEGACY_SST_SETTINGS_FILE TLS)"
 # The configuration of an earlier release has no such line.
 ! grep -qs '^tca = ' /etc/mysql/mariadb.conf.d/60-ha-cluster.cnf || text="$text
 $STATUS_PEER_TLS $(peer_tls_read_stage)"
-[ $mode != primary ] || [ -s /run/ha-cluster-reserve/problem ] || text="$text
-$STATUS_HAS_DISK_SPACE"
 [ -z "${IS_WRITER-}" ] || [ "$status" != '200 OK' ] || text="$text
 $STATUS_ROLE writer"
 if [ "$status" = '200 OK' ]; then

@@ -27,21 +27,18 @@ if [ -e /etc/systemd/system/patroni.service.d/watchdog.conf ]; then
         echo 'watchdog Patroni is the leader but has not opened the device'
     fi
 fi
-[ ! -e "$HERE/postgresql-defaults.sh" ] || echo "restart $("$HERE/postgresql-defaults.sh" pending </dev/null)"
+echo "restart $("$HERE/postgresql-defaults.sh" pending </dev/null)"
 if source=$(pg_source "$node") && [ "$source" != nobody ]; then
     pg_value "$source" "SELECT 'size', 1 + count(DISTINCT client_addr) FROM pg_stat_replication WHERE state = 'streaming'" || :
 fi
 # shellcheck disable=SC2016 # the inner shell expands the variables
 echo "users $(HERE=$HERE timeout 10 sh -euc '. "$HERE/common.sh"; . "$HERE/database-users.sh"; users_lacks postgresql' 2>/dev/null </dev/null)"
-if [ -e "$HERE/postgresql-tls.sh" ]; then
+{
     . "$HERE/postgresql-tls.sh"
     echo "tls $(tls_lacks postgresql)"
-fi </dev/null
-# Servers of older releases lack the scripts for database.settings and database.extensions.
-if [ -e "$HERE/postgresql-parameters.sh" ]; then
     . "$HERE/postgresql-parameters.sh"
     . "$HERE/postgresql-extensions.sh"
     . "$HERE/database-users.sh"
     echo "parameters $(pg_unapplied_parameters | xargs)"
     echo "extensions $(pg_missing_extensions 2>/dev/null | tr ' ' . | xargs)"
-fi </dev/null
+} </dev/null

@@ -4,7 +4,6 @@ import { bundleFiles } from "../../../../../core/push/render/bundle.ts";
 import { parseMachineFacts } from "../../../../../commands/verify/gather/facts.ts";
 import { INSPECT_OUTPUT } from "../fixtures/inspectOutput.ts";
 import { parseBundleFiles } from "../../../../../core/state/pushedFiles.ts";
-import { parseLegacyScripts } from "../../../../../core/state/legacy/olderRecords.ts";
 
 const QUERY_TIMES = { before: 100, after: 101 };
 
@@ -17,25 +16,6 @@ test("parsing a bundle returns the files that it was built from", () => {
     { path: "/etc/a", mode: "644", owner: "root:root", text: "one\n\ntwo\n", part: "config" },
     { path: "/etc/b", mode: "600", owner: "root:root", text: "no newline at the end\n", part: "config" },
   ]);
-});
-
-test("parses the scripts that earlier releases stored in the state", () => {
-  const text = `{
-install_script() {
-    cat >"$1.new"
-}
-install_script a.sh <<'MARK'
-#!/bin/sh
-cat <<'EOF'
-x
-EOF
-MARK
-install_script b.sh <<'MARK'
-true
-MARK
-}
-`;
-  assert.deepEqual(parseLegacyScripts(text), { "a.sh": "#!/bin/sh\ncat <<'EOF'\nx\nEOF\n", "b.sh": "true\n" });
 });
 
 test("parses each section of the inspection output", () => {

@@ -13,7 +13,7 @@ import {
 import { runProgram, type Scenario } from "../../../../support/program.ts";
 import { SAMPLES } from "../../../../support/samples.ts";
 import { dualStack, type RawStack, specOf } from "../../../../support/specs.ts";
-import { stateOf } from "../../../../support/state.ts";
+import { stateOf, withServedSite } from "../../../../support/state.ts";
 import { parseDeployedState } from "../../../../../core/state/parseState.ts";
 import { summarizeDiff } from "../../../../../core/diff/summarizeDiff.ts";
 import { computeClusterChange } from "../../../../../core/diff/change.ts";
@@ -69,7 +69,8 @@ test("a reinstalled host gets its new fingerprint only from `ha-cluster replace`
 });
 
 test("an unchanged cluster has nothing to report", () => {
-  const [plan, state] = [planDedicatedHosts(config()), parseDeployedState(deployed())];
+  const plan = planDedicatedHosts(config());
+  const state = withServedSite(parseDeployedState(deployed()), plan);
   assert.deepEqual(
     summarizeDiff(computeClusterChange(plan, state), state, renderConfigTextByServer(plan, SAMPLES)),
     [],

@@ -12,7 +12,7 @@ import { addReleasePathsToPlan } from "../../../../../../core/tiers/app/release.
 import { scaledRunCount, fc } from "../../../../../support/randomCases.ts";
 import { dualStack, type RawStack, specOf } from "../../../../../support/specs.ts";
 import { SAMPLES } from "../../../../../support/samples.ts";
-import { stateOf } from "../../../../../support/state.ts";
+import { stateOf, withServedSite } from "../../../../../support/state.ts";
 import { parseDeployedState } from "../../../../../../core/state/parseState.ts";
 import type { StateResource } from "../../../../../../core/state/resources.ts";
 
@@ -55,7 +55,7 @@ test("a failed release upload is retried", () => {
 
 test("the summary describes a release change", () => {
   const lines = (before: string | undefined, now: string | undefined): string[] => {
-    const standing = parseDeployedState(stateOf(planWithRelease(before)));
+    const standing = withServedSite(parseDeployedState(stateOf(planWithRelease(before))), planWithRelease(before));
     return summarizeDiff(
       computeClusterChange(planWithRelease(now), standing),
       standing,

@@ -360,7 +360,9 @@ test("a removed `basicAuth` user or a replaced password is reported, and a new u
   const report = (users: Record<string, string>): string[] => describeLostLogins(withUsers(users), derived, deployed);
   assert.deepEqual(report({ ann: "one", bob: "two", eve: "three" }), []);
   assert.deepEqual(report({ ann: "new" }), ["service web: the current password of ann, bob is REFUSED"]);
-  delete deployed.rollout.secrets.logins;
-  assert.deepEqual(report({ ann: "one", bob: "two" }), []);
-  assert.deepEqual(report({ ann: "one" }), ["service web: removed users and replaced passwords, if any, are REFUSED"]);
+});
+
+test("a state that does not record what is served never promises that nothing is lost", () => {
+  const plan = createPlan(specOf(dualStack()));
+  assert.match(describeLostAccess(plan, parseDeployedState(stateOf(plan))).join(), /UNKNOWN/);
 });
