@@ -172,6 +172,13 @@ const AVAILABILITY_RULES: Record<string, AlertRule> = {
     summary: `<server> is not a working member of its cluster${quoteProblem("health", "server")}`,
     command: VERIFY,
   },
+  ReplicaStuck: {
+    expr: byServer('ha_cluster_problem{check="stuck"}'),
+    for: "1m",
+    severity: "warning",
+    summary: `<server> held back the database's writes${quoteProblem("stuck", "server")}`,
+    command: "ha-cluster ssh <server> sudo journalctl -p warning --since -30m",
+  },
   StorageNotRedundant: {
     expr: `${HEALTHY}{role="storage"} == 0`,
     for: "10m",

@@ -36,6 +36,8 @@ innodb_log_file_size = 96M
 write_set_cache = 128
 `;
 
+const OWN_DISK = "disk";
+
 /** A Debian container that runs its own systemd under systemd-nspawn, in a network namespace. */
 export class Machine {
   private process?: ChildProcess;
@@ -93,8 +95,29 @@ export class Machine {
     await this.waitForTarget("cloud-init.target", 300);
   }
 
+  /** Gives the machine a file system of its own, which {@link hangDisk} needs. Use only before boot. */
+  createOwnDisk(): void {
+    const [disk, image] = [join(this.directory, OWN_DISK), join(this.directory, "disk.img")];
+    mkdirSync(disk, { recursive: true });
+    runSyncOrThrow("mkfs.ext4", "-q", "-O", "^has_journal", "-T", "largefile", image, "20G");
+    runSyncOrThrow("mount", "-o", "loop,noinit_itable", image, disk);
+  }
+
+  /** Blocks every write to the disk, as when a cloud volume hangs. */
+  hangDisk(): void {
+    const disk = join(this.directory, OWN_DISK);
+    // Given any other folder, fsfreeze would freeze the host's file system.
+    runSyncOrThrow("mountpoint", "-q", disk);
+    runSyncOrThrow("fsfreeze", "--freeze", disk);
+  }
+
+  resumeDisk(): void {
+    runSyncOrThrow("fsfreeze", "--unfreeze", join(this.directory, OWN_DISK));
+  }
+
   private mountDisk(image: string): void {
-    const [upper, work] = [join(this.directory, "upper"), join(this.directory, "work")];
+    const disk = existsSync(join(this.directory, OWN_DISK)) ? join(this.directory, OWN_DISK) : this.directory;
+    const [upper, work] = [join(disk, "upper"), join(disk, "work")];
     for (const path of [upper, work, this.root]) mkdirSync(path, { recursive: true });
     const layers = `lowerdir=${image},upperdir=${upper},workdir=${work},volatile`;
     runSyncOrThrow("mount", "-t", "overlay", "overlay", "-o", layers, this.root);
@@ -276,6 +299,9 @@ function findInitPid(pid: number): number {
 export function killMachine(directory: string): void {
   const file = join(directory, "pid");
   if (!existsSync(file)) return;
+  // A process that waits for a hung disk cannot be killed.
+  if (existsSync(join(directory, OWN_DISK, "upper")))
+    runIgnoringFailure("fsfreeze", "--unfreeze", join(directory, OWN_DISK));
   const pid = Number(readFileSync(file, "utf8"));
   const commandLine = `/proc/${pid}/cmdline`;
   const isMachineRunning = () => existsSync(commandLine) && readFileSync(commandLine, "utf8").includes(directory);

@@ -26,6 +26,14 @@ const INOTIFY_INSTANCES = 1024;
 /** Each network of a site is a bridge, in a separate namespace with no link to the host. */
 export type Network = "external" | "internal";
 
+interface SiteOptions {
+  /** Whether to simulate a cloud's port security; see cloud-ports.ts. */
+  cloud?: boolean;
+  image?: string;
+  /** Whether each machine gets a disk that can hang. */
+  hasOwnDisks?: boolean;
+}
+
 const open = new Set<Site>();
 // Benchmarks also use sites, and registering a test hook would start the test runner in them.
 if (process.env["NODE_TEST_CONTEXT"]) attachLogsOnFailure(() => [...open].flatMap((site) => site.machines));
@@ -33,6 +41,7 @@ if (process.env["NODE_TEST_CONTEXT"]) attachLogsOnFailure(() => [...open].flatMa
 /** A few machines on an external and an internal network. */
 export class Site {
   readonly machines: Machine[] = [];
+  private hasOwnDisks = false;
   /** The prefix of the site's namespace names. */
   readonly name: string;
   readonly directory: string;
@@ -47,11 +56,11 @@ export class Site {
     this.image = image;
   }
 
-  /** @param cloud whether to simulate a cloud's port security; see cloud-ports.ts */
-  static open({ cloud = false, image = OS_RELEASE }: { cloud?: boolean; image?: string } = {}): Site {
+  static open({ cloud = false, image = OS_RELEASE, hasOwnDisks = false }: SiteOptions = {}): Site {
     clearLeftovers();
     const directory = mkdtempSync(join(SITES_DIRECTORY, `${PREFIX}${process.pid}-`));
     const site = new Site(`hant${process.pid}`, directory, cloud, image);
+    site.hasOwnDisks = hasOwnDisks;
     open.add(site);
     process.once("exit", () => site.close());
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, () => process.exit(1));
@@ -97,6 +106,7 @@ export class Site {
     const devices = networks.map((_, index) => `eth${index}`);
     const machine = new Machine(name, this.addNamespace(name, networks), devices, join(this.directory, name));
     this.machines.push(machine);
+    if (this.hasOwnDisks) machine.createOwnDisk();
     await machine.boot(enabled, this.image);
     return machine;
   }

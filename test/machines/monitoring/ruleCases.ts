@@ -59,6 +59,7 @@ function describeServer(name: string, role: string): Series {
       'ha_cluster_backup_failing name="database"': "0",
       'ha_cluster_problem check="backup",name="database",text="refused"': "_",
       'ha_cluster_problem check="reserve",name="database",text="writes are refused"': "_",
+      'ha_cluster_problem check="stuck",name="database",text="its disk hung"': "_",
       'ha_cluster_recovery_gap name="database"': "0",
       'ha_cluster_backup_repository_damaged name="database"': "0",
       'ha_cluster_problem check="repository",name="database",text="pack 80d3: does not exist"': "_",
@@ -204,6 +205,13 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     { ...unhealthy("db2"), ...DB2_FAILS_CHECK },
     withRole("db2"),
     "db2 is not a working member of its cluster: broken",
+  ],
+  [
+    "ReplicaStuck",
+    4,
+    { "problem.*db1.*stuck": "1" },
+    { datacenter: "dc1", server: "db1" },
+    "db1 held back the database's writes: its disk hung",
   ],
   [
     "StorageNotRedundant",

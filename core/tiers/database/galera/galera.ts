@@ -12,6 +12,7 @@ import {
   renderGaleraFiles,
   renderMariadbClientFiles,
   GALERA_WITNESS,
+  MONITOR_UNIT,
   SLOW_QUERY_UNIT,
 } from "./galeraFiles.ts";
 import { MARIADB_SETTING_RULES } from "./settingRules.ts";
@@ -114,6 +115,13 @@ export const galera: DatabaseEngine = {
       configPaths: NO_CONFIG_FILES_PATTERN,
       configLoadedAtStartOf: "unit",
       requiresFile: SLOW_QUERY_UNIT.path,
+    },
+    {
+      unit: "galera-monitor.service",
+      runMode: "always",
+      configPaths: NO_CONFIG_FILES_PATTERN,
+      configLoadedAtStartOf: "unit",
+      requiresFile: MONITOR_UNIT.path,
     },
     {
       unit: "galera-boot.service",

@@ -81,8 +81,30 @@ WantedBy=multi-user.target
 `,
 );
 
+export const MONITOR_UNIT = file(
+  "/etc/systemd/system/galera-monitor.service",
+  `[Unit]
+Description=Keeps a stuck Galera node from holding back writes
+ConditionPathExists=${SERVER_SCRIPTS_DIR}/galera-monitor.pl
+StartLimitIntervalSec=0
+
+[Service]
+User=mysql
+ExecStart=${SERVER_SCRIPTS_DIR}/galera-monitor.pl
+RuntimeDirectory=galera-monitor
+RuntimeDirectoryPreserve=yes
+Restart=always
+RestartSec=1
+CapabilityBoundingSet=
+${renderSystemdSandbox()}
+[Install]
+WantedBy=multi-user.target
+`,
+);
+
 export const GALERA_STATIC_UNIT_FILES = [
   SLOW_QUERY_UNIT,
+  MONITOR_UNIT,
   file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SERVER_SCRIPTS_DIR}/galera-status.sh`)),
   file("/etc/systemd/system/galera-boot.service", renderGaleraRejoinUnit(`${SERVER_SCRIPTS_DIR}/galera-boot.sh`)),
 ];

@@ -13,6 +13,7 @@ set -eu
 
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
 SLOW_QUERY_SERVICE=/etc/systemd/system/galera-slow-queries.service
+MONITOR_SERVICE=/etc/systemd/system/galera-monitor.service
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 
 # Applier threads keep the session variables that they started with. They are replaced by doubling their number and
@@ -58,6 +59,7 @@ galera_apply_config() {
     apply_status_service
     apply_boot_service
     update_running_unit galera-slow-queries.service
+    update_running_unit galera-monitor.service
     if is_managed_file "$GALERA_CONFIG" && file_changed "$GALERA_NODE_FILE" "$GALERA_CONFIG" "$DATABASE_SECRET"; then create_or_update_app_account; fi
 }
 
@@ -133,6 +135,7 @@ galera_unapplied_files() {
     are_time_zones_current || echo /usr/share/zoneinfo
     ! is_managed_file "$STATUS_SOCKET" || is_unit_running_and_enabled galera-status.socket || echo "$STATUS_SOCKET"
     ! is_managed_file "$SLOW_QUERY_SERVICE" || is_unit_running_and_enabled galera-slow-queries || echo "$SLOW_QUERY_SERVICE"
+    ! is_managed_file "$MONITOR_SERVICE" || is_unit_running_and_enabled galera-monitor || echo "$MONITOR_SERVICE"
     ! is_managed_file "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 

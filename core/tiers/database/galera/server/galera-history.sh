@@ -19,6 +19,9 @@ BOOTSTRAP_SEQNO_FILE=/run/ha-cluster-founded-at # seqno of a bootstrap that is n
 GVWSTATE=/var/lib/mysql/gvwstate.dat # Galera's last membership view; survives a power failure, but not a clean stop
 BOOTSTRAP_ENV_FILE=/run/ha-cluster-founds # makes this start of mariadb.service a bootstrap; see galera-majority.sh
 WRITER_MARKER=/var/lib/galera-status/writes # exists while clients write only to this node; see galera-watch.pl
+BEHIND_MARKER=/run/galera-monitor/behind # exists while this node is out of flow control; see galera-catch-up.sh
+WAS_BEHIND_MARKER=/run/galera-monitor/was-behind # its time is when the node last caught up
+GALERA_AWAIT_QUEUE_SQL='SET wsrep_sync_wait = 1, slow_query_log = 0; SELECT 1' # returns once all earlier writes are applied
 VERSION_TABLE_PREFIX=/var/lib/mysql/mysql/ha_cluster_version_ # empty tables that record each mariadb-upgrade
 OLDEST_MARIADB_VERSION=10.11
 EVENT_ID_SQL="MD5(CONCAT(db, '.', name))" # identifies a row of mysql.event. Part of the physical backup format

@@ -22,7 +22,7 @@ HERE=${0%/*}
 . "$HERE/galera-history.sh"
 LEGACY_SST_SETTINGS_FILE=/etc/mysql/ha-cluster-transfers
 
-[ "${1-}" != all ] || exec "$HERE/galera-watch.pl" "$GALERA_SYNCED"
+[ "${1-}" != all ] || exec "$HERE/galera-watch.pl" "$GALERA_SYNCED" "$GALERA_AWAIT_QUEUE_SQL"
 # The timeout keeps a slow client or a hanging query from tying up a service instance.
 [ "${1-}" = answer ] || exec timeout -k 1 5 "$0" answer
 
@@ -58,6 +58,8 @@ if [ -z "$values" ]; then
     status='503 Service Unavailable' text='MariaDB does not answer'
 elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
+elif [ -e $BEHIND_MARKER ]; then
+    status='503 Service Unavailable' text='not synced: stuck applying writes, and out of flow control'
 elif galera_is_synced "$comment" "$ready" "$component"; then
     status='200 OK' text='synced'
 else

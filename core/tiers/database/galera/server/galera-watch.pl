@@ -3,6 +3,9 @@
 #
 #   /synced   of load balancers, twice a second each: from what MariaDB has last said over one connection that is kept, so that a question
 #             starts no program, and is answered also while MariaDB hangs
+#             With the header X-Wait, of a load balancer that holds a new client: not while MariaDB's next answer is overdue
+#   /applied  of a load balancer before it changes the writer, and of peers: once this node has applied all earlier writes
+#   /written  of peers: once this node's disk has completed a write. The body of both is that word, a protocol token
 #   else      of other nodes and of people: by galera-status.sh, which asks anew
 #
 # It also notes whether this node is the one that clients write to; see galera-majority.sh.
@@ -21,7 +24,13 @@ my $MOST = 64;    # requests at a time, of either kind
 my $WRITES = "/var/lib/galera-status/writes";
 my $LEAVING = "/run/ha-cluster/leaving";
 my $WRITER_BACKUP = "/run/ha-cluster-writer-backup"; # locked by physical-galera.sh
-my ($SYNCED) = @ARGV;
+my $BEHIND = "/run/galera-monitor/behind"; # see galera-catch-up.sh
+my ($SYNCED, $AWAIT_QUEUE_SQL) = @ARGV;
+my $HERE = $0 =~ s|/[^/]*$||r;
+my %PROOFS = (
+    applied => "mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --execute '$AWAIT_QUEUE_SQL'",
+    written => "echo | $HERE/elected-write-disk.pl /var/lib/mysql",
+);
 my @NAMES = qw(local_state_comment ready cluster_status cluster_conf_id last_committed replicated);
 my $QUESTION = "SHOW GLOBAL STATUS WHERE Variable_name IN (" . join(",", map { "'wsrep_$_'" } @NAMES) . "); SELECT 'end';\n";
 
@@ -102,25 +111,37 @@ sub is_writer_backup_running {
 sub lacks {
     return "MariaDB does not answer" if hangs() || !%$said;
     return "about to stop (farewell.sh)" if -e $LEAVING;
+    return "not synced: stuck applying writes, and out of flow control" if -e $BEHIND;
     return "" if "@$said{qw(local_state_comment ready cluster_status)}" eq $SYNCED;
     return "" if "@$said{qw(local_state_comment ready cluster_status)}" =~ m{^(Donor/Desynced|Joined) ON Primary$} && is_writer_backup_running();
     return "not synced: $said->{local_state_comment}, $said->{cluster_status}, ready $said->{ready}";
+}
+
+sub format_response {
+    my ($status, $text) = @_;
+    return sprintf("HTTP/1.1 %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s\n", $status, length($text) + 1, $text);
 }
 
 # Whether it is done with. The whole request first: closing a socket with unread bytes resets it, and haproxy takes that for a dead server.
 sub served {
     my ($request) = @_;
     return now() - $request->{since} > $PATIENCE || length($request->{text}) > 8192 if $request->{text} !~ /\n\r?\n/;
-    if ($request->{text} !~ m|^\S+ /synced\s|) {
+    my ($path) = $request->{text} =~ m|^\S+ /(\S*)\s|;
+    if ($path ne "synced" && !$PROOFS{$path}) {
         local $ENV{IS_WRITER} = now() < $chosen_until ? "yes" : "";
-        start([$0 =~ s|[^/]*$|galera-status.sh|r], $request->{socket}) if keys(%children) < $MOST;
+        start(["$HERE/galera-status.sh"], $request->{socket}) if keys(%children) < $MOST;
         return 1;
     }
     $chosen_until = now() + $CHOSEN if $request->{text} =~ m|^X-Writer: (\d+)/\1\r?$|mi;
     return 0 if !$said && !hangs();
     my $lacks = lacks();
-    my ($status, $text) = $lacks ? ("503 Service Unavailable", $lacks) : ("200 OK", "synced");
-    syswrite($request->{socket}, sprintf("HTTP/1.1 %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s\n", $status, length($text) + 1, $text));
+    return 0 if !$lacks && $request->{text} =~ /^X-Wait:/mi && defined($asked) && now() - $asked > $EVERY;
+    my $response = $lacks ? format_response("503 Service Unavailable", $lacks) : format_response("200 OK", $path);
+    if ($lacks || !$PROOFS{$path}) {
+        syswrite($request->{socket}, $response);
+    } elsif (keys(%children) < $MOST) {
+        start(["sh", "-c", 'timeout $1 sh -c "$2" >/dev/null 2>&1 && printf %s "$3"', "sh", $PATIENCE, $PROOFS{$path}, $response], $request->{socket});
+    }
     return 1;
 }
 

@@ -7,9 +7,9 @@ PEER_SYNC_WAIT_SECONDS=10
 GALERA_MARK_DOWN_SECONDS=2 # until the load balancers mark this node down (DATABASE_CHECK_TIMERS in plan/timers.ts)
 MARIADB_WAIT_SECONDS=20 # after a reboot, MariaDB usually recovers and rejoins within 5 s
 
-# galera_sql: runs the SQL on standard input as root. Times out after GALERA_SQL_SECONDS if MariaDB hangs.
+# galera_sql: runs the SQL on standard input as GALERA_SQL_USER. Times out after GALERA_SQL_SECONDS if MariaDB hangs.
 galera_sql() {
-    timeout -k 2 "${GALERA_SQL_SECONDS:-15}" mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root \
+    timeout -k 2 "${GALERA_SQL_SECONDS:-15}" mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user="${GALERA_SQL_USER:-root}" \
         --connect-timeout=3 --batch --skip-column-names
 }
 
