@@ -74,6 +74,7 @@ export const RELEASE_AREAS: Record<string, Area> = {
       "machines/galera": 5,
       "machines/galera/galera-faults": 8,
       "machines/galera/galera-missing-node": 7,
+      "machines/galera/galera-stalls": 7,
       "machines/galera/galera-tls": 9,
       "machines/imports/archives": 1,
       "machines/imports/galera-import": 5,

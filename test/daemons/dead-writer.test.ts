@@ -11,7 +11,11 @@ test("a client is disconnected if the writer goes down while HAProxy 3.0 connect
   const planned = createPlan(specOf(dualStack()));
   const { address, port, nodes } = planned.database!;
   const writer = nodes[0]!;
-  for (const { haproxy } of planned.loadBalancers) haproxy.timers = { ...haproxy.timers, connect: 5 };
+  for (const { haproxy } of planned.loadBalancers) {
+    haproxy.timers = { ...haproxy.timers, connect: 5 };
+    // As if the writer had died just after it answered HAProxy's probe.
+    for (const backend of haproxy.backends) delete backend.waitsFor;
+  }
   const sandbox = await HaproxySandbox.open(planned, (await prepareReleaseRoots())["debian-13"]);
   try {
     const ask = `sh ${join(ROOT, "core/push/server/ask.sh")} unix ${sandbox.tree.hostPath("/run/haproxy/admin.sock")}`;

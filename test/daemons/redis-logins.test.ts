@@ -73,8 +73,9 @@ for (const release of ["debian-12", "debian-13"] as const)
         frontends: haproxy.frontends.filter(isRedis),
         backends: haproxy.backends.filter(isRedis),
       };
+      for (const backend of part.backends) delete backend.waitsFor;
       tree = installFiles(listRequiredLuaFiles(part), (await prepareReleaseRoots())[release]);
-      // The test's server cannot answer health checks.
+      // The test's server cannot answer health checks, or the probe that new clients wait for.
       tree.write("/run/haproxy/test.cfg", renderHaproxy(part).replaceAll(" check inter ", " inter "));
       daemon = tree.start(
         "haproxy -db -f /run/haproxy/test.cfg",

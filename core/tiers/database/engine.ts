@@ -45,7 +45,12 @@ export interface DatabaseEngine {
     /** The port for database client connections, which the load balancers forward. */
     clients: FirewallPort;
     /** The HTTP health check for load balancers and peers. It answers 200 to `request` while the node is writable, and to `reading` while it is readable. */
-    status: FirewallPort & { request: string; reading: string };
+    status: FirewallPort & {
+      request: string;
+      reading: string;
+      /** A regular expression for answers to `request` that mean "not writable" in spite of status 200. */
+      notWriterBody?: string;
+    };
     /** The ports for traffic between database nodes, which the firewall opens only to the other nodes. */
     nodes: (FirewallPort & { protocol: "tcp" | "udp" })[];
   };

@@ -30,6 +30,11 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   peerPorts: { port: number; why: string }[];
   /** The health check with which load balancers select the one server that receives all clients. */
   healthCheckSteps: TcpCheckStep[];
+  /**
+   * A one-word command that the writer answers with a line, even before a login. If set, load balancers pass a new
+   * client on only when the writer answers it.
+   */
+  pingCommand?: string;
   /** The seconds after which load balancers mark a hung server down (default 4). Until then its clients cannot move to a new writer. */
   checkTimeoutSeconds?(settings: z.output<z.ZodObject<Keys>>): number;
   /**

@@ -6,6 +6,7 @@ import { assertFlushed, COMMITS } from "../harness/disks.ts";
 import { storeFaults } from "../harness/store-faults.ts";
 import { countLostWrites, MAX_WRITES_IN_FLIGHT } from "../../support/monitors/writes.ts";
 import { assertDone } from "../harness/databases.ts";
+import { assertNewClientsWait } from "../harness/internalBalancer.ts";
 import type { Machine } from "../harness/machine.ts";
 import { RedisCluster } from "../harness/redis.ts";
 import { Site } from "../harness/site.ts";
@@ -15,7 +16,7 @@ let site: Site;
 let redis: RedisCluster;
 
 before(async () => {
-  site = Site.open();
+  site = Site.open({ hasOwnDisks: true });
   redis = await RedisCluster.build(site, { downAfter: 1000 });
 });
 after(() => site.close());
@@ -31,6 +32,7 @@ const { cut, uncut, testAllFaults, testFullDisk } = storeFaults(
 );
 
 testAllFaults({
+  "has a hung disk": { inject: (writer) => writer.hangDisk(), heal: (writer) => Promise.resolve(writer.resumeDisk()) },
   "is partitioned from its peers but not from clients": {
     maxLostWrites: MAX_UNREPLICATED_WRITES,
     inject: async (writer) => {
@@ -63,6 +65,21 @@ testAllFaults({
     heal: () => Promise.all(redis.servers.map(uncut)),
   },
 });
+
+for (const [fault, inject, heal] of [
+  ["loses its power", (writer: Machine) => writer.powerOff(), (writer: Machine) => writer.powerOn()],
+  [
+    "freezes",
+    (writer: Machine) => writer.output("systemctl kill -s STOP redis-server"),
+    (writer: Machine) => writer.output("systemctl kill -s CONT redis-server"),
+  ],
+] as const)
+  test(`new clients wait while the writer ${fault}`, async () => {
+    const writer = redis.servers[await redis.waitForWriter()]!;
+    await inject(writer);
+    const set = "REDISCLI_AUTH=$REDIS_PASSWORD redis-cli -h $REDIS_HOST SET waited yes";
+    await assertNewClientsWait(redis.runAsClient, set, "OK").finally(() => heal(writer));
+  });
 
 test("after each start a Sentinel pings more often than once a second", async () => {
   for (const each of redis.servers)

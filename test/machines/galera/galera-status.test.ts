@@ -6,6 +6,7 @@ import { until } from "../../../clients/process/poll.ts";
 import { ALL_NODES, databaseFaults } from "../harness/database-faults.ts";
 import { replaceOrThrow } from "../harness/bundles.ts";
 import { assertDone, mainPid } from "../harness/databases.ts";
+import { assertNoServerMarkedDown } from "../harness/internalBalancer.ts";
 import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
 import { Site } from "../harness/site.ts";
 import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
@@ -26,12 +27,11 @@ const readWatcherPid = (): Promise<string> => on(writer, "pgrep -f '[g]alera-wat
 const lines = async (script: string): Promise<string[]> => (await cluster.runAsClient(script)).split("\n");
 
 /** Asserts that HAProxy marks no node as down during `work`. */
-async function assertNoNodeMarkedDown(work: () => Promise<unknown>): Promise<void> {
-  const stat = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | cut -d , -f 1,2,23";
-  const before = await cluster.runAsClient(stat);
-  await work();
-  assert.equal(await cluster.waitForWriter(), writer);
-  assert.equal(await cluster.runAsClient(stat), before);
+function assertNoNodeMarkedDown(work: () => Promise<unknown>): Promise<void> {
+  return assertNoServerMarkedDown(cluster.balancer, async () => {
+    await work();
+    assert.equal(await cluster.waitForWriter(), writer);
+  });
 }
 
 test("upgrading from a per-request to a persistent status service marks no node down, and can be reverted", async () => {

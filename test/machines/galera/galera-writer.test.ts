@@ -40,7 +40,10 @@ function balancerFiles(index: number, sticky = true): string {
   const node = plan.loadBalancers.find(({ id }) => id === `lb-dc${index + 1}`)!;
   if (!sticky) {
     delete node.haproxy.peers;
-    for (const backend of node.haproxy.backends) delete backend.stickyWriter;
+    for (const backend of node.haproxy.backends) {
+      delete backend.stickyWriter;
+      delete backend.waitsFor;
+    }
   }
   return bundleFiles(renderLoadBalancerFiles(plan, node));
 }
@@ -171,7 +174,7 @@ test("a rebooted and a replaced load balancer learn the writer, and keep it afte
 });
 
 test("the nodes know the writer: backups find it, and it is not the donor of a full state transfer", async () => {
-  const findWriter = `HERE=/opt/ha-cluster ENGINE=galera FACTS=/etc/ha-cluster/galera; . $HERE/common.sh; . $HERE/backup-galera.sh; galera_find_writer`;
+  const findWriter = `HERE=/opt/ha-cluster WORK=/run ENGINE=galera FACTS=/etc/ha-cluster/galera; . $HERE/common.sh; . $HERE/backup-galera.sh; galera_find_writer`;
   assert.equal(await cluster.servers[DC3]!.output(findWriter), cluster.address(DC2));
   const results = await resultsDuring("SELECT @@wsrep_node_name", async () => {
     await cluster.servers[DC3]!.output(

@@ -14,7 +14,7 @@ const STACK = { database: { engine: "postgresql" } };
 const plan = createPlan(testNetworkSpec(STACK));
 const { nodes, statusPort, address: vip } = plan.database!;
 
-const STATUS_SCRIPT = "#!/bin/sh\nread -r _\nprintf 'HTTP/1.0 200 OK\\r\\n\\r\\n'\n";
+const STATUS_SCRIPT = "#!/bin/sh\nread -r _\nprintf 'HTTP/1.0 200 OK\\r\\nContent-Length: 2\\r\\n\\r\\n{}'\n";
 
 let site: Site;
 let trio: BalancerTrio;

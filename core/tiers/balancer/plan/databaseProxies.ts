@@ -5,14 +5,10 @@ import {
   type HaproxyPeers,
   HAPROXY_PEERS_PORT,
   type DatabaseStatusCheck,
+  type ServerWait,
 } from "./haproxy.ts";
 import type { LoadBalancer } from "../../../plan/servers.ts";
-import {
-  DATABASE_CHECK_TIMERS,
-  DATABASE_KEEPALIVE,
-  ELECTED_WRITER_CHECK_TIMERS,
-  STORE_HAPROXY_TIMERS,
-} from "./timers.ts";
+import { DATABASE_CHECK_TIMERS, DATABASE_KEEPALIVE, ELECTED_WRITER_CHECK_TIMERS } from "./timers.ts";
 import { type DatabaseCluster, MAX_DATABASE_IDLE_SECONDS } from "../../database/cluster.ts";
 import { databaseBackendOf, getDatabaseEngine, READERS_BACKEND } from "../../database/engines.ts";
 
@@ -38,14 +34,8 @@ export function planDatabaseFrontends(database: DatabaseCluster): Frontend[] {
     clientKeepalive: DATABASE_KEEPALIVE,
     rules: [{ service: "database", action: { backend } }],
   });
-  const backend = databaseBackendOf(database);
   return [
-    {
-      ...frontend(DATABASE_FRONTEND, port, backend),
-      ...(getDatabaseEngine(database).writerSelection === "elected" && {
-        waitsFor: { backend, seconds: STORE_HAPROXY_TIMERS.wait },
-      }),
-    },
+    frontend(DATABASE_FRONTEND, port, databaseBackendOf(database)),
     ...(readPort === undefined ? [] : [frontend(READERS_FRONTEND, readPort, READERS_BACKEND)]),
   ];
 }
@@ -73,19 +63,27 @@ export function planDatabaseBackends(database: DatabaseCluster): Backend[] {
       backup: hasSingleWriter && index > 0,
     })),
   });
-  const { request, reading } = ports.status;
+  const { request, reading, notWriterBody } = ports.status;
+  const readersWait: ServerWait = { until: "readers", ...(writer === "sticky" && { statusPort: database.statusPort }) };
   const timers = writer === "elected" ? ELECTED_WRITER_CHECK_TIMERS : DATABASE_CHECK_TIMERS;
   return [
     {
-      ...backend(databaseBackendOf(database), { request, ...timers }, true),
+      ...backend(
+        databaseBackendOf(database),
+        { request, ...timers, ...(notWriterBody && { rejectedBody: notWriterBody }) },
+        true,
+      ),
       // With retries, haproxy would try the former writer for three seconds, and then close the client's connection
       // together with that node's sessions.
-      ...(writer === "elected" && { retries: 0 }),
-      ...(writer === "sticky" && { stickyWriter: true }),
+      ...(writer === "elected" && { retries: 0, waitsFor: { until: "elected writer" } }),
+      ...(writer === "sticky" && {
+        stickyWriter: true,
+        waitsFor: { until: "sticky writer", statusPort: database.statusPort },
+      }),
     },
     ...(database.readPort === undefined
       ? []
-      : [backend(READERS_BACKEND, { request: reading, ...DATABASE_CHECK_TIMERS }, false)]),
+      : [{ ...backend(READERS_BACKEND, { request: reading, ...timers }, false), waitsFor: readersWait }]),
   ];
 }
 

@@ -63,8 +63,6 @@ export interface Frontend {
   binds: Bind[];
   /** The frontend's `timeout client`, in seconds. Overrides the default in {@link HaproxyPlan.timers}. */
   clientTimeout?: number;
-  /** While this backend has no server, new clients wait for up to `seconds` instead of being refused. */
-  waitsFor?: { backend: string; seconds: number };
   /** Keeps clients from logging in to a data store's internal accounts. */
   loginFilter?: StoreLoginFilter;
   /**
@@ -84,6 +82,15 @@ export interface Frontend {
   rules: RoutingRule[];
   guards?: AccessGuard[];
 }
+
+/** What a new client waits for during a failover, instead of being refused; see render/requestQueue.ts. */
+export type ServerWait =
+  | { until: "any server" }
+  /** The writer must accept a connection, and reply to `command` if that is set. */
+  | { until: "elected writer"; command?: string }
+  | { until: "sticky writer"; statusPort: number }
+  /** Every server that is up must answer on `statusPort`, or else accept a connection. */
+  | { until: "readers"; statusPort?: number };
 
 /** The limits on concurrent client connections to one haproxy frontend. */
 export interface ConnectionLimits {
@@ -161,6 +168,7 @@ export interface Backend {
   errorLimit?: number;
   /** All load balancers send every connection to the same server, until that server fails. There is no failback. */
   stickyWriter?: boolean;
+  waitsFor?: ServerWait;
   /** The agent check that reports a server's weight: its port, and its interval in seconds. */
   agent?: { port: number; inter: number };
   servers: {
@@ -189,6 +197,10 @@ export interface DatabaseStatusCheck {
   fastInter: number;
   /** The number of consecutive failed checks that mark a server down. Overrides {@link HaproxyPlan.timers}. */
   fall?: number;
+  /** Seconds to wait for the response. Overrides haproxy's default `timeout check`. */
+  timeout?: number;
+  /** A regular expression for response bodies that fail the check in spite of status 200. */
+  rejectedBody?: string;
 }
 
 /**

@@ -22,7 +22,7 @@ import { planDefaultHttpsRedirect } from "./httpsRedirect.ts";
 import { type HaproxyFeatures, DAEMON_FEATURES_BY_OS_RELEASE } from "./osReleases.ts";
 import { compareBySpecificity, listRequestMatches } from "./routing.ts";
 import type { BackendServer, LoadBalancer, ServersByRole } from "../../../plan/servers.ts";
-import { HAPROXY_TIMERS, HTTP_CHECK_DEFAULTS, STORE_HAPROXY_TIMERS } from "./timers.ts";
+import { HAPROXY_TIMERS, HTTP_CHECK_DEFAULTS, STORE_CHECK_INTERVAL } from "./timers.ts";
 import { getStoreBackendName, getStoreDefinition } from "../../store/stores.ts";
 import { HAPROXY_AGENT_PORT } from "../../app/agent.ts";
 import { planBackendServer, planBufferSize, planConnectionReuse, planSessionCookie } from "./backendOptions.ts";
@@ -280,22 +280,22 @@ function planStoreFrontend({ internal }: Spec, name: string): Frontend {
     clientTimeout: HAPROXY_TIMERS.tunnel,
     ...(loginFilter && { loginFilter }),
     binds: [{ address: internal.vip, port: getStoreDefinition(name).port }],
-    waitsFor: { backend, seconds: STORE_HAPROXY_TIMERS.wait },
     rules: [{ service: name, action: { backend } }],
   };
 }
 
 function planStoreBackend({ name, settings }: Spec["stores"][number], { stores }: ServersByRole): Backend {
-  const { healthCheckSteps: check, port, loginFilter } = getStoreDefinition(name);
+  const { healthCheckSteps: check, port, loginFilter, pingCommand } = getStoreDefinition(name);
   const silence = getStoreDefinition(name).checkTimeoutSeconds?.(settings);
   return {
     name: getStoreBackendName(name),
     mode: loginFilter?.mode ?? "tcp",
     serverTimeout: HAPROXY_TIMERS.tunnel,
+    waitsFor: pingCommand ? { until: "elected writer", command: pingCommand } : { until: "any server" },
     check: {
       kind: "dialogue",
       steps: check,
-      inter: STORE_HAPROXY_TIMERS.inter,
+      inter: STORE_CHECK_INTERVAL,
       ...(silence !== undefined && { timeout: silence / HAPROXY_TIMERS.fall }),
     },
     servers: stores

@@ -86,15 +86,13 @@ export const DATABASE_CHECK_TIMERS = { inter: 0.5, fastInter: 0.2, fall: 3 };
 
 /**
  * The health check timers for databases that elect their writer. Only the writer passes, so writes resume only after a
- * check detects the new one.
+ * check detects the new one. A status API that is merely slow gets 15 s, because marking the only writer down would
+ * disconnect all clients.
  */
-export const ELECTED_WRITER_CHECK_TIMERS = { inter: 0.5, fastInter: 0.2 };
+export const ELECTED_WRITER_CHECK_TIMERS = { ...DATABASE_CHECK_TIMERS, timeout: 5 };
 
-/**
- * haproxy's timers for data stores, in seconds: the health check interval, and how long a client waits while no server
- * is up (about one planned switchover).
- */
-export const STORE_HAPROXY_TIMERS = { inter: 0.2, wait: 3 };
+/** The interval of the data stores' health checks, in seconds. */
+export const STORE_CHECK_INTERVAL = 0.2;
 
 /** The timers of keepalived's track scripts, in seconds. keepalived does not start a script that is still running. */
 export const TRACK_SCRIPT_TIMERS = { interval: 1, timeout: 2 };

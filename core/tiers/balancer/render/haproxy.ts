@@ -179,7 +179,7 @@ function renderFrontend(front: Frontend, haproxy: HaproxyPlan): string {
   );
   return `frontend ${front.name}
     mode ${front.mode}
-${front.binds.map((each) => renderBind(each, release)).join("")}${expectProxy}${front.limits ? renderConnectionLimits(front.limits, release) : ""}${renderTimeout("client", front.clientTimeout)}${renderClientKeepalive(front)}${renderFrontendLogging(front, haproxy)}${idleClose}${renderAcmeChallengeRule(front)}${front.waitsFor ? renderWaitForServerRules(front.waitsFor) : ""}${renderLoginFilter(front)}${normalization}${routing}`;
+${front.binds.map((each) => renderBind(each, release)).join("")}${expectProxy}${front.limits ? renderConnectionLimits(front.limits, release) : ""}${renderTimeout("client", front.clientTimeout)}${renderClientKeepalive(front)}${renderFrontendLogging(front, haproxy)}${idleClose}${renderAcmeChallengeRule(front)}${renderLoginFilter(front)}${normalization}${routing}`;
 }
 
 function renderClientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
@@ -269,7 +269,7 @@ function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderStuckSessionFilter(back, release)}${renderBalancing(back)}${renderBackendCheck(back, release)}${renderClientTable(back)}${acls.declarations}${rules}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${renderSessionRoutes(back, haproxy)}${servers.join("")}`;
+${back.waitsFor ? renderWaitForServerRules(back.waitsFor) : ""}${back.stickyWriter ? renderStickyWriterRules(back) : ""}${halfClose}${renderStuckSessionFilter(back, release)}${renderBalancing(back)}${renderBackendCheck(back, release)}${renderClientTable(back)}${acls.declarations}${rules}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${renderSessionRoutes(back, haproxy)}${servers.join("")}`;
 }
 
 /**
@@ -338,9 +338,13 @@ function renderBackendCheck({ check }: Backend, { supportsHttpCheckSend }: Hapro
 `
       }${renderExpectedStatus(check)}${renderCheckTimers(check)}`;
     case "status":
-      return `    option httpchk ${check.request}
-    http-check expect status 200
-`;
+      return (
+        renderLines(
+          `option httpchk ${check.request}`,
+          check.rejectedBody && `http-check expect ! rstring ${quoteWord(check.rejectedBody)}`,
+          "http-check expect status 200",
+        ) + renderTimeout("check", check.timeout)
+      );
     case "dialogue":
       return `${renderTimeout("check", check.timeout)}    option tcp-check\n${check.steps.map(renderTcpCheckStep).join("")}`;
     case "tcp":

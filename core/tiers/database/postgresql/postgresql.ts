@@ -99,11 +99,12 @@ export const postgresql: DatabaseEngine = {
   deriveLoginName: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
   ports: {
     clients: { port: POSTGRESQL_PORTS.clients, why: "PostgreSQL by way of a load balancer" },
-    // The health check uses the HTTP method OPTIONS, because HAProxy does not wait for a body, and Patroni logs a
-    // traceback for each body that it cannot send.
+    // Patroni logs a traceback for each body that it cannot send, so a check that doesn't read the body uses OPTIONS.
     status: {
       port: POSTGRESQL_PORTS.patroni,
-      request: "OPTIONS /primary",
+      request: "GET /primary",
+      // The status is 200 for as long as a node has the leader key: before its promotion, and during its demotion.
+      notWriterBody: '"role": "replica"|"state": "stopping"',
       reading: "OPTIONS /read-only?lag=16MB",
       why: "Patroni says who writes",
     },

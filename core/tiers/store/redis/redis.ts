@@ -45,6 +45,7 @@ export const redis: Store<typeof REDIS_SETTING_SCHEMAS> = {
     { send: "AUTH check none", expect: ["^[+]OK"] },
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
   ],
+  pingCommand: "PING",
   checkTimeoutSeconds: ({ downAfter }) => downAfter / 1000,
   serversPassingCheck: "writer",
   needsMajority: true,

@@ -12,6 +12,6 @@ create_drill_table() { run_drill_sql 'CREATE OR REPLACE TABLE ha_cluster_drill (
 
 write_drill_record() { run_drill_sql "INSERT INTO ha_cluster_drill VALUES ($1)"; }
 
-list_drill_records() { run_drill_sql 'SET wsrep_sync_wait = 1; SELECT number FROM ha_cluster_drill'; }
+list_drill_records() { run_drill_sql 'SELECT number FROM ha_cluster_drill'; }
 
 drop_drill_table() { run_drill_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }
