@@ -128,7 +128,10 @@ export const LONG_AREAS: Record<string, Area> = {
       "machines/stores/mongodb": 10,
     },
   },
-  upgrades: { guards: "upgrading a cluster that the oldest release built", minutes: { "cloud/upgrades": 11 } },
+  upgrades: {
+    guards: "the upgrade from the oldest release, and that of PostgreSQL and all stores from 0.3.0",
+    minutes: { "cloud/upgrades": 11 },
+  },
   "bare-image": {
     guards: "the packages that PostgreSQL, Redis, monitoring, Rails and Java install",
     minutes: { "cloud/bare-image": 8 },
