@@ -15,7 +15,7 @@ import type { Machine } from "../harness/machine.ts";
 import { testNetworkSpec } from "../harness/rendered.ts";
 import { Site } from "../harness/site.ts";
 
-/* test/machines/releases/under-load.test.ts checks that no request reaches a server while it switches releases. */
+/* test/machines/runtime-cases.ts checks that clients never reach a release that fails its health check. */
 
 const planned = createPlan(testNetworkSpec({}));
 const [node, lb] = [planned.appServers[0]!, planned.loadBalancers[0]!];
