@@ -24,6 +24,8 @@ export interface FullDiskDialect {
   /** SQL with which a session asks for write access. */
   override: string;
   refusal: RegExp;
+  /** A query for the MiB that `big` takes. Only for an engine that reclaims the space of a rolled-back statement. */
+  tableSize?: string;
 }
 
 const DISK = "/mnt/disk";
@@ -111,6 +113,22 @@ for folder in ${folders.join(" ")} /var/tmp; do cp -a $folder ${DISK}/; mount --
     await assertSurvived();
     await growDisks();
   });
+
+  const { tableSize } = sql;
+  if (tableSize !== undefined)
+    test("writes resume by themselves after a huge statement was rolled back", async () => {
+      const rows = await query("SELECT count(*) FROM big");
+      const readSize = async () => Number(await query(tableSize));
+      const size = await readSize();
+      await onAll(leave(500));
+      assert.match(await query(sql.insertRows(3_000_000)), /ERROR|FATAL/);
+      await until("the dead rows to be removed", readSize, (now) => now < size + 32, { ...POLLING, seconds: 240 });
+      await waitForWrites();
+      assert.equal(await query("SELECT count(*) FROM big"), rows);
+      assert.equal(await query(sql.insertRows(50_000)), "");
+      await assertSurvived();
+      await growDisks();
+    });
 
   test("a query whose temporary files fill the disk is stopped", async () => {
     await onAll(leave(100));

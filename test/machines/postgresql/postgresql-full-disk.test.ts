@@ -8,5 +8,6 @@ testFullDisks({
   insertRows: (count) => `INSERT INTO big (words) SELECT repeat('x', 1000) FROM generate_series(1, ${count})`,
   hugeSort: "SELECT count(*) FROM (SELECT n || repeat('x', 1000) FROM generate_series(1, 3000000) n ORDER BY 1) sorted",
   override: "SET default_transaction_read_only = off",
+  tableSize: "SELECT pg_total_relation_size('big') / 1048576",
   refusal: /in a read-only transaction/,
 });
