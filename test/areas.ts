@@ -87,6 +87,7 @@ export const RELEASE_AREAS: Record<string, Area> = {
       "machines/physical-backups/postgresql-single-server": 3,
       "machines/postgresql": 4,
       "machines/postgresql/postgresql": 12,
+      "machines/postgresql/postgresql-failover": 5,
       "machines/postgresql/postgresql-faults": 8,
       "machines/postgresql/postgresql-tls": 7,
       "machines/releases": 2.5,

@@ -48,13 +48,11 @@ export async function upgradeDatabase(
     );
   });
   const others = newer.filter((node) => node !== target);
-  const isBlocked = target.flags.has("strict") && others.length === 0;
   const pause = pausedAt === undefined ? "" : `, after a pause of ${Math.round((Date.now() - pausedAt) / 1000)} s`;
   log(`Applications can connect again${pause}.`);
   await runStepOnAll(older, "release");
   await runStepOnAll(others, "resume");
-  if (isBlocked) log("Because of `database.strict`, writes wait until a second server is recreated.");
-  else await takeFirstBackup(target, log);
+  await takeFirstBackup(target, log);
   log(
     `The database runs version ${versionOf(target)} on ${listNames(newer)}. Check your application, then list ${listNames(older)} in \`mayReplace\` and run: pulumi up\nUntil then, you can go back with: ${COMMAND} --roll-back`,
   );
@@ -85,10 +83,7 @@ async function checkAndConfirm(
       log(tested);
     }
   }
-  const strict = target.flags.has("strict")
-    ? " Because of `database.strict`, writes then wait until you have recreated a second server."
-    : "";
-  const warning = `Applications cannot use the database while its data is copied to version ${versionOf(target)}. It then runs without failover on ${target.name}, until you recreate ${listNames(older)}.${strict}`;
+  const warning = `Applications cannot use the database while its data is copied to version ${versionOf(target)}. It then runs without failover on ${target.name}, until you recreate ${listNames(older)}.`;
   if (!(await confirm(warning))) throw refuse("The upgrade was not confirmed. Add --yes to skip the prompt.");
   if (!isResumed) await awaitUnlessInterrupted(runStepOnAll(older, "prepare"));
 }

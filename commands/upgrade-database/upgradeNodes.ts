@@ -3,16 +3,7 @@ import { SERVER_SCRIPTS_DIR } from "../../core/base/file.ts";
 
 /** The flags that the step `state` prints, some with a value. */
 type UpgradeFlag =
-  | "version"
-  | "stopped"
-  | "has-data"
-  | "superseded"
-  | "healthy"
-  | "writer"
-  | "last-primary"
-  | "since"
-  | "strict"
-  | "backups";
+  "version" | "stopped" | "has-data" | "superseded" | "healthy" | "writer" | "last-primary" | "since" | "backups";
 
 /** A database server during an upgrade. The engine's upgrade-ENGINE.sh describes the steps. */
 export interface UpgradeNode {

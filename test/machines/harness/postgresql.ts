@@ -18,13 +18,31 @@ export class PostgresCluster extends TestDatabaseCluster {
     return this.servers[at]!.output(`cd / && runuser -u postgres -- psql -XqtA -c "${statement}"`);
   }
 
-  protected override async findHealthProblem(serving: number[]): Promise<string> {
-    return serving.length > 1 && (await this.findSynchronousStandby(serving)) < 0 ? "no synchronous standby" : "";
+  /** Freezes or thaws every process of one daemon, if it is running. */
+  signal(at: number, daemon: "patroni" | "postgres" | "etcd", name: "STOP" | "CONT"): Promise<string> {
+    const postmaster = "$(head -n 1 /var/lib/postgresql/ha-cluster/postmaster.pid)";
+    return this.servers[at]!.output(
+      daemon === "postgres"
+        ? `pid=${postmaster}; kill -${name} $pid && kill -${name} $(cat /proc/$pid/task/$pid/children) || :`
+        : `systemctl kill --kill-whom=main -s ${name} ${daemon} || :`,
+    );
   }
 
-  /** Returns the index of the synchronous standby, or -1 if there is none. */
+  protected override async findHealthProblem(serving: number[]): Promise<string> {
+    if (serving.length < 2) return "";
+    const roles = await Promise.all(serving.map((at) => this.readStandbyRole(at)));
+    const count = roles.filter(Boolean).length;
+    return count < (roles.includes("quorum") ? serving.length - 1 : 1) ? "a standby does not confirm commits yet" : "";
+  }
+
+  /** Returns the index of a synchronous standby, or -1 if there is none. */
   async findSynchronousStandby(among = [0, 1, 2]): Promise<number> {
-    const query = (at: number) => this.balancer.run(`/opt/ha-cluster/ask.sh http ${this.address(at)} 8008 /sync 1`);
-    return among[(await Promise.all(among.map(query))).findIndex(({ code }) => code === 0)] ?? -1;
+    return among[(await Promise.all(among.map((at) => this.readStandbyRole(at)))).findIndex(Boolean)] ?? -1;
+  }
+
+  /** Returns "sync" or "quorum" for a standby that confirms commits. */
+  private async readStandbyRole(at: number): Promise<string | undefined> {
+    const { code, stdout } = await this.balancer.run(`/opt/ha-cluster/ask.sh http ${this.address(at)} 8008 /replica 1`);
+    return code === 0 ? /"(sync|quorum)_standby": true/.exec(stdout)?.[1] : undefined;
   }
 }

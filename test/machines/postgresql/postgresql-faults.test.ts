@@ -129,7 +129,7 @@ test("without synchronous mode, a partitioned writer loses writes, and the write
   assert.ok(lost > 0);
   const since = await on(writer, "date +%s");
   await uncut(writer);
-  assert.match(assertDone(await cluster.push(writer)).stdout, /patroni: set synchronous_mode=true/);
+  assert.match(assertDone(await cluster.push(writer)).stdout, /patroni: set synchronous_mode=/);
   await cluster.waitForWriter();
   // Check the log: if pg_rewind failed, the node would take a full copy and become healthy anyway.
   assert.match(await on(writer, `journalctl -q -o cat -u patroni --since @${since}`), /pg_rewind exit code=0/);

@@ -95,9 +95,9 @@ test("both passwords work during a rotation; afterwards only the new one does, a
 test("changing leaderTtl and strict restarts nothing, and keeps the operator's own settings", async () => {
   await cluster.servers[0]!.output("patronictl -c /etc/patroni/config.yml edit-config --force --quiet -p work_mem=7MB");
   const before = await pids();
-  cluster.keys = { leaderTtl: 21, strict: true };
+  cluster.keys = { leaderTtl: 21, strict: false };
   for (const at of serving) assertDone(await cluster.push(at));
-  assert.match(await settings(), /work_mem: 7MB[^]*retry_timeout: 10[^]*synchronous_mode_strict: true[^]*ttl: 21/);
+  assert.match(await settings(), /work_mem: 7MB[^]*retry_timeout: 10[^]*synchronous_mode_strict: false[^]*ttl: 21/);
   assert.deepEqual(await pids(), before);
 });
 
@@ -143,15 +143,18 @@ test("the primary's sandboxed Patroni opens the watchdog, and a missing device i
   assert.equal((await state(at)).warning, undefined);
 });
 
-for (const strict of [true, false])
+for (const strict of [false, true])
   test(`without a standby, a write ${strict ? "blocks in strict mode" : "is acknowledged"}`, async () => {
     cluster.keys = { leaderTtl: 20, strict };
     for (const at of serving) assertDone(await cluster.push(at));
+    await cluster.waitForWriter();
     const synchronous = await cluster.findSynchronousStandby();
     const others = [3 - writer - synchronous, synchronous];
     for (const at of others) await cluster.servers[at]!.output("systemctl stop patroni");
     const names = () => cluster.sql(writer, "SHOW synchronous_standby_names");
-    await until("the writer to notice that it has no standby", names, (said) => said === (strict ? "*" : ""));
+    await until("the writer to notice that it has no standby", names, (said) =>
+      strict ? said.includes("*") : said === "",
+    );
     const write = `timeout 3 psql -XqtAw -h $DATABASE_HOST -U $DATABASE_USER app -c 'UPDATE first SET word = word'`;
     assert.equal(await cluster.runAsClient(`PGPASSWORD=$DATABASE_PASSWORD ${write}; echo $?`), strict ? "124" : "0");
     assert.deepEqual((await state(others[0]!)).problems, [
@@ -236,6 +239,7 @@ test("a standby takes a full copy if the primary no longer has the WAL that it n
 test("no write is lost when a datacenter is removed, each remaining node is stopped in turn, and it is added again", async (t) => {
   const lost = await countLostWrites(t, "postgresql", cluster.runAsClient, async (writes) => {
     assertDone(await decommission(0));
+    cluster.keys = {};
     cluster.otherKeys = {
       datacenters: { dc1: {}, dc2: {} },
       quorumRisk: { acceptedBy: "the tests", on: "2026-12-26" },
@@ -285,5 +289,9 @@ test("after two nodes are permanently lost, their replacements do not bootstrap,
     await cluster.servers[last]!.output("patronictl -c /etc/patroni/config.yml show-config"),
     /work_mem: 7MB/,
   );
+  const readMode = () => cluster.sql(last, "SHOW synchronous_standby_names");
+  assert.equal(await cluster.query("UPDATE first SET word = word"), "");
+  assert.equal(await readMode(), "");
   for (const at of [writer, synchronous]) assertDone(await cluster.push(at));
+  assert.match(await settings(), /synchronous_mode_strict: true/);
 });

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { docs, wholeNumber, booleanSchema } from "../../../base/fields.ts";
+import { NO_CONFIG_FILES_PATTERN } from "../../daemon.ts";
 import type { DatabaseEngine } from "../engine.ts";
 import { DATABASE_TLS_SETTING } from "../tls.ts";
 import { LOCALE_HEADER, POSTGRESQL_DUMP } from "./dump.ts";
@@ -8,6 +9,8 @@ import {
   DEFAULT_MAX_CONNECTIONS,
   ETCD_TLS_FOLDER,
   ETCD_UNIT_PATH,
+  FAILOVER_UNIT_NAME,
+  FAILOVER_UNIT_PATH,
   PATRONI_MIN_TTL,
   PATRONI_TEMPLATE,
   PATRONI_UNIT,
@@ -23,7 +26,6 @@ import { POSTGRESQL_SETTING_RULES } from "./settingRules.ts";
 import { findAccountDrift } from "../users/users.ts";
 
 const DEFAULT_POSTGRESQL_SETTINGS: PostgresqlSettings = {
-  strict: false,
   leaderTtl: PATRONI_MIN_TTL,
   watchdog: false,
   extensions: [],
@@ -31,8 +33,8 @@ const DEFAULT_POSTGRESQL_SETTINGS: PostgresqlSettings = {
 };
 
 /**
- * The PostgreSQL engine: one primary, a synchronous standby and a second standby, managed by Patroni with a dedicated
- * etcd. See docs/postgresql.md.
+ * The PostgreSQL engine: one primary and its standbys, managed by Patroni with a dedicated etcd. See
+ * docs/postgresql.md.
  */
 export const postgresql: DatabaseEngine = {
   title: "PostgreSQL",
@@ -53,8 +55,8 @@ export const postgresql: DatabaseEngine = {
     strict: {
       schema: booleanSchema().register(docs, {
         description:
-          "Whether writes wait while there is no standby. If `false`, the primary continues alone, and there is no automatic failover until a standby has caught up",
-        default: "`false`",
+          "Whether writes wait while there is no standby, so that every acknowledged commit is on two servers. If `false`, the primary continues alone, and [failovers take longer](postgresql.md#failover)",
+        default: "`true` with three datacenters",
         limits: "PostgreSQL only; needs three datacenters",
         effect:
           "reload: Updating the first PostgreSQL node applies the new `strict` value to the whole database cluster",
@@ -64,7 +66,7 @@ export const postgresql: DatabaseEngine = {
     leaderTtl: {
       schema: wholeNumber("a number of seconds", 7, 120, DEFAULT_POSTGRESQL_SETTINGS.leaderTtl).register(docs, {
         description:
-          "Seconds after which an unresponsive primary is replaced. After half this time, a primary stops writing if it cannot reach its peers, or [switches over if only the load balancer cannot reach it](postgresql.md#a-primary-that-clients-cannot-reach)",
+          "Seconds after which an unresponsive primary is replaced [at the latest](postgresql.md#failover). After half this time, a primary stops writing if it cannot reach its peers, or [switches over if only the load balancer cannot reach it](postgresql.md#a-primary-that-clients-cannot-reach)",
         default: `\`${DEFAULT_POSTGRESQL_SETTINGS.leaderTtl}\``,
         limits: `PostgreSQL only; at least ${PATRONI_MIN_TTL} on Debian 13`,
         effect:
@@ -129,6 +131,13 @@ export const postgresql: DatabaseEngine = {
       configLoadedAtStartOf: "main",
     },
     { unit: "etcd.service", runMode: "always", configPaths: /\/etcd\.service$/, configLoadedAtStartOf: "main" },
+    {
+      unit: FAILOVER_UNIT_NAME,
+      runMode: "always",
+      configPaths: NO_CONFIG_FILES_PATTERN,
+      configLoadedAtStartOf: "main",
+      requiresFile: FAILOVER_UNIT_PATH,
+    },
   ],
   findDebianLimit: (settings) => {
     const { leaderTtl } = { ...DEFAULT_POSTGRESQL_SETTINGS, ...settings };
@@ -167,8 +176,7 @@ export const postgresql: DatabaseEngine = {
   quorumRecovery: {
     script: "postgresql-promote.sh",
     lost: "deleted",
-    dataLossWarning:
-      "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
+    dataLossWarning: "Unless this node was the writer, the last commits may be missing.",
   },
   // libpq binds a SCRAM login to the digest of the certificate's signature, and Ed25519 has none.
   tls: { keyKind: "ecdsa", restartsOnRotation: false },

@@ -22,9 +22,9 @@ export const ETCD_TLS_FOLDER = "/run/etcd-tls";
 export const PATRONI_MIN_TTL = 20;
 
 const POSTGRESQL_SCRIPT_SETTINGS = "/etc/ha-cluster/postgresql";
-/** The path of the file with `database.settings`; see node/postgresql-parameters.sh. */
+/** The path of the file with `database.settings`; see server/postgresql-parameters.sh. */
 export const POSTGRESQL_PARAMETERS_FILE = "/etc/ha-cluster/postgresql-settings.conf";
-/** node/postgresql-config.sh generates Patroni's configuration file from this one. */
+/** server/postgresql-config.sh generates Patroni's configuration file from this one. */
 export const PATRONI_TEMPLATE = "/etc/ha-cluster/patroni.yml";
 const PATRONI_CONFIG = "/etc/patroni/config.yml";
 export const ETCD_UNIT_PATH = "/etc/systemd/system/etcd.service";
@@ -72,10 +72,13 @@ DeviceAllow=/dev/char/10:130 rw
 `,
 );
 
+export const FAILOVER_UNIT_NAME = "ha-cluster-failover.service";
+export const FAILOVER_UNIT_PATH = `/etc/systemd/system/${FAILOVER_UNIT_NAME}`;
+
 /** The PostgreSQL keys of the stack file, with defaults applied. */
 export interface PostgresqlSettings {
-  /** Whether writes block while there is no synchronous standby. */
-  strict: boolean;
+  /** Whether writes block while there is no synchronous standby. By default they do if there are three nodes. */
+  strict?: boolean;
   /** The seconds for which an unreachable primary keeps Patroni's leader lock. */
   leaderTtl: number;
   /**
@@ -102,7 +105,30 @@ export function renderPostgresqlFiles(
     PATRONI_UNIT,
     ...(settings.watchdog ? [WATCHDOG_DROP_IN] : []),
     file(ETCD_UNIT_PATH, renderEtcdUnit(cluster, node)),
+    file(FAILOVER_UNIT_PATH, renderFailoverUnit(cluster, settings)),
   ];
+}
+
+/** Renders the unit of server/postgresql-watch.py. Changing it restarts only that script. */
+function renderFailoverUnit({ nodes }: DatabaseCluster, { leaderTtl }: PostgresqlSettings): string {
+  const script = `${SERVER_SCRIPTS_DIR}/postgresql-watch.py`;
+  const ttl = Math.max(leaderTtl, PATRONI_MIN_TTL);
+  return `[Unit]
+Description=Replaces a PostgreSQL primary that is gone or cannot commit
+After=patroni.service
+ConditionPathExists=${script}
+StartLimitIntervalSec=0
+
+[Service]
+User=postgres
+Environment=PYTHONUNBUFFERED=1 STANDBYS=${nodes.length - 1} SILENCE=${ttl / 8} STALL=${ttl / 2}
+ExecStart=${script}
+Restart=always
+RestartSec=1
+${renderSystemdSandbox()}
+[Install]
+WantedBy=multi-user.target
+`;
 }
 
 export const ETCD_WITNESS: WitnessDefinition = {
@@ -118,7 +144,9 @@ export const ETCD_WITNESS: WitnessDefinition = {
  */
 function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode, settings: PostgresqlSettings): string {
   // Patroni's failsafe check delays the demotion of a partitioned primary by up to 4 s, too long for a short ttl.
-  const { leaderTtl, strict, failsafe = leaderTtl >= PATRONI_MIN_TTL } = settings;
+  const { leaderTtl, strict = cluster.nodes.length > 2, failsafe = leaderTtl >= PATRONI_MIN_TTL } = settings;
+  // pg_settings_lacking in server/postgresql-ask.sh holds back `quorum` and `strict` until the nodes are ready for them.
+  const mode = strict ? "quorum" : "true";
   // Patroni requires loop_wait + 2 × retry_timeout ≤ ttl.
   const retry = Math.floor((leaderTtl - 1) / 2);
   // Commits wait this long (by default a minute) for a synchronous standby that can reach etcd but not the writer.
@@ -133,7 +161,7 @@ DATABASE_USER=${cluster.user}
 EXTENSIONS="${settings.extensions.join(" ")}"
 EXTENSION_PACKAGES="${settings.extensionPackages.join(" ")}"
 SLOW_QUERY_TIME=1s
-SETTINGS="synchronous_mode=true ${slots} failsafe_mode=${String(failsafe)} synchronous_mode_strict=${String(strict)} ttl=${leaderTtl} loop_wait=1 retry_timeout=${retry} ${sender}"
+SETTINGS="synchronous_mode=${mode} ${slots} failsafe_mode=${String(failsafe)} synchronous_mode_strict=${String(strict)} ttl=${leaderTtl} loop_wait=1 retry_timeout=${retry} ${sender}"
 ${renderTlsSettings(cluster)}`;
 }
 
@@ -161,6 +189,8 @@ name: "${name}"
 restapi:
   listen: ${address}:${POSTGRESQL_PORTS.patroni}
   connect_address: ${address}:${POSTGRESQL_PORTS.patroni}
+  # With the default of 5, a busy Patroni would look like a dead server to the load balancers.
+  request_queue_size: 128
   allowlist: [${possiblePeers.join(", ")}]
 etcd:
   hosts: ${possiblePeers.map((each) => `${each}:${POSTGRESQL_PORTS.etcd}`).join(",")}
@@ -187,6 +217,7 @@ postgresql:
   data_dir: /var/lib/postgresql/ha-cluster
   bin_dir: /run/postgresql-programs
   use_unix_socket: true
+  pre_promote: ${SERVER_SCRIPTS_DIR}/postgresql-fence.py
   use_pg_rewind: true
   remove_data_directory_on_rewind_failure: true
   basebackup: { checkpoint: fast }

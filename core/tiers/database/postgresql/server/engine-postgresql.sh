@@ -12,6 +12,7 @@ set -eu
 
 PATRONI_UNIT=/etc/systemd/system/patroni.service
 PATRONI_WATCHDOG=/etc/systemd/system/patroni.service.d/watchdog.conf
+PG_FAILOVER_UNIT=/etc/systemd/system/ha-cluster-failover.service
 ETCD_UNIT=/etc/systemd/system/etcd.service
 PG_STUCK_SECONDS=120 # how long to wait for a PostgreSQL node that makes no progress
 PG_JOIN_SECONDS=700  # time limit to join the cluster, from the start of push.sh (components/remote.ts allows 900 s)
@@ -54,11 +55,13 @@ pg_is_active_member() {
 postgresql_apply_config() {
     elected_update_monitor_service
     if ! is_managed_file $PATRONI_UNIT; then
+        update_running_unit "${PG_FAILOVER_UNIT##*/}"
         pg_roll_back_first_push
         return
     fi
     tls_install_certificates postgresql
     if file_changed "$PATRONI_TEMPLATE" || ! pg_config_is_current; then pg_reload_config; fi
+    update_running_unit "${PG_FAILOVER_UNIT##*/}"
     # shellcheck disable=SC2046 # one word per path
     if file_changed $(pg_files_requiring_restart ''); then
         # Debian's default cluster, 15/main, listens on the same port.
@@ -187,11 +190,17 @@ pg_list_former_members() {
 
 # Patroni reads its cluster-wide settings only from etcd, so they cannot be pushed as a file.
 pg_apply_settings() {
-    pg_settings_are_applied || {
-        # shellcheck disable=SC2046 # one word per setting
-        run_patronictl edit-config --force --quiet $(pg_fact SETTINGS | sed 's/[^ ]*/--set &/g') "$(pg_fact CLUSTER)" >/dev/null
-        log "patroni: set $(pg_fact SETTINGS) on all nodes"
-    }
+    local missing
+    missing=$(wait_for 20 pg_settings_lacking) || fail "Cannot read Patroni's settings from etcd. Check journalctl -u etcd, then try again."
+    # shellcheck disable=SC2086 # one word per setting
+    [ -z "$missing" ] || pg_set_cluster_settings $missing
+}
+
+# pg_set_cluster_settings KEY=VALUE…
+pg_set_cluster_settings() {
+    # shellcheck disable=SC2046 # one word per setting
+    run_patronictl edit-config --force --quiet $(printf -- '--set %s ' "$@") "$(pg_fact CLUSTER)" >/dev/null
+    log "patroni: set $* on all nodes"
 }
 
 pg_settings_are_applied() {
@@ -210,6 +219,7 @@ postgresql_unapplied_files() {
         echo "$PG_SETTINGS_FILE"
     fi
     elected_unapplied_files
+    ! is_managed_file $PG_FAILOVER_UNIT || is_unit_running_and_enabled "${PG_FAILOVER_UNIT##*/}" || echo $PG_FAILOVER_UNIT
     pg_config_is_current || echo "$PATRONI_TEMPLATE"
     # Patroni rewrites pg_hba.conf when it starts.
     [ "$(pg_fact TLS)" != required ] || ! postgresql_tls_accepts_plaintext || echo $PATRONI_UNIT

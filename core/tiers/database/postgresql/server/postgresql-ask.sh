@@ -86,10 +86,19 @@ pg_rejects_password() {
         2>&1 </dev/null | grep 'password authentication failed' >/dev/null
 }
 
-# patroni_is ADDRESS primary|replica|sync: succeeds if Patroni reports that role for the node.
-patroni_is() { "$HERE/ask.sh" http "$1" 8008 "/$2" 2 >/dev/null 2>&1; }
+# patroni_is ADDRESS primary|replica|sync: succeeds if Patroni reports that role for the node. A standby is "sync" if it
+# confirms commits, alone or in a quorum. Patroni reports a standby as the primary before it has promoted it.
+patroni_is() {
+    local status
+    status=$("$HERE/ask.sh" http "$1" 8008 "/$(echo "$2" | sed s/sync/replica/)" 2 2>/dev/null) || return 1
+    case $2:$status in
+    primary:*'"role": "replica"'*) return 1 ;;
+    sync:*'"sync_standby": true'* | sync:*'"quorum_standby": true'*) ;;
+    sync:*) return 1 ;;
+    esac
+}
 
-# patroni_find_node primary|sync: prints the address of the primary or of the synchronous standby.
+# patroni_find_node primary|sync: prints the address of the primary or of a synchronous standby.
 patroni_find_node() {
     local each
     for each in $(pg_fact NODE) $(pg_peers); do
@@ -158,16 +167,43 @@ etcd_read_key() {
         sed -n 's/.*"value":"\(.*\)","modifiedIndex".*/\1/p'
 }
 
-# pg_settings_lacking: prints the settings from the stack file that Patroni does not have, one per line.
+# pg_settings_lacking: prints the settings from the stack file that Patroni should have and does not, one per line.
 # Returns 1 if they cannot be read from etcd.
+#
+# Two settings are held back until the nodes are ready for them, and then stay on. Strict mode needs a standby, which a
+# new, recovered or upgraded cluster lacks at first.
 pg_settings_lacking() {
-    local config each key
-    config=$(etcd_read_key "$(pg_fact NODE)" config | tr -d '\\ ')
+    local config each
+    config=$(etcd_read_key "$(pg_fact NODE)" config | tr -d '\\ "')
     [ -n "$config" ] || return 1
     for each in $(pg_fact SETTINGS); do
-        key=${each%=*}
-        case $config in *"\"${key##*.}\":${each#*=}"[,\}]*) ;; *) echo "$each" ;; esac
+        ! patroni_config_has "$config" "$each" || continue
+        case $each in
+        synchronous_mode=quorum) pg_supports_quorum_commit || each=synchronous_mode=true ;;
+        synchronous_mode_strict=true) pg_has_standby || continue ;;
+        esac
+        patroni_config_has "$config" "$each" || echo "$each"
     done
+}
+
+# patroni_config_has CONFIG KEY=VALUE: CONFIG is JSON without quotes and spaces.
+patroni_config_has() {
+    local key="${2%=*}"
+    case $1 in *[,\{]"${key##*.}:${2#*=}"[,\}]*) ;; *) return 1 ;; esac
+}
+
+# Quorum commit is safe only once every node runs postgresql-fence.py. Debian 12's Patroni would read it as "off".
+pg_supports_quorum_commit() {
+    local each
+    for each in $(pg_fact NODES); do
+        [ "$(pg_value "$each" "SELECT current_setting('server_version_num')::int >= 170000 AND pg_read_file('$PATRONI_CONFIG') ~ 'pre_promote'")" = t ] || return 1
+    done
+}
+
+pg_has_standby() {
+    local primary
+    primary=$(patroni_find_node primary) &&
+        [ -n "$(pg_value "$primary" "SELECT pid FROM pg_stat_replication WHERE usename = 'replicator' AND application_name <> 'pg_basebackup'")" ]
 }
 
 # etcd_members ADDRESS: prints one line "ID ADDRESS IS_LEARNER" per member, where IS_LEARNER is true or false.

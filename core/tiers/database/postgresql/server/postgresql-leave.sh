@@ -33,20 +33,20 @@ pg_is_healthy() {
     [ -z "$PG_PROBLEMS" ]
 }
 
-# pg_switch_over [SECONDS]: if this node is the primary, switches over to the synchronous standby.
+# pg_switch_over [SECONDS]: if this node is the primary, switches over to a synchronous standby.
 # SECONDS limits the checkpoint that precedes the switchover.
 pg_switch_over() {
-    local node standby name output
+    local node output
     node=$(pg_fact NODE)
     patroni_is "$node" primary || return 0
     # A checkpoint now shortens the shutdown checkpoint, during which clients cannot write.
     echo CHECKPOINT | pg_sql "$node" "${1:-120}" >/dev/null 2>&1 || :
-    standby=$(wait_for 20 patroni_find_node sync) || fail "Cannot switch over: this database is the primary and has no synchronous standby. Cluster members:
+    wait_for 20 patroni_find_node sync >/dev/null || fail "Cannot switch over: this database is the primary and has no synchronous standby. Cluster members:
 $(run_patronictl list 2>&1)"
-    name=$(pg_value "$node" "SELECT application_name FROM pg_stat_replication WHERE client_addr = '$standby' LIMIT 1")
-    # patronictl exits with 0 even if the switchover fails.
-    output=$(run_patronictl switchover --force --candidate "$name" "$(pg_fact CLUSTER)" 2>&1) || :
-    wait_for 30 pg_peer_is_primary || fail "The PostgreSQL switchover to $name failed:
+    # patronictl exits with 0 even if the switchover fails. With a named candidate, the other standby would follow it
+    # only after 2 s, and commits would wait that long.
+    output=$(run_patronictl switchover --force "$(pg_fact CLUSTER)" 2>&1) || :
+    wait_for 30 pg_peer_is_primary || fail "The PostgreSQL switchover failed:
 $output"
     log "postgresql: $(patroni_find_node primary) is the writer now"
 }

@@ -36,10 +36,13 @@ etcd_require_stopped_witness
 # An empty etcd has no record that other nodes were ahead. Patroni rebuilds its keys from the data directory.
 systemctl stop patroni etcd
 rm -rf $ETCD_DATA
+# It takes its settings from this file. The push that adds a standby turns strict mode on again.
+[ ! -e $PG_DATA/patroni.dynamic.json ] || runuser -u postgres -- sed -i \
+    's/\("synchronous_mode": \)"quorum"/\1true/; s/\("synchronous_mode_strict": \)true/\1false/' $PG_DATA/patroni.dynamic.json
 : >"$PG_BOOTSTRAP_PERMIT"
 systemctl start etcd patroni
 wait_for 180 is_leader || fail "Patroni did not become the leader within 180 s. Recent logs:
 $(recent_logs etcd)
 $(recent_logs patroni)"
 rm "$PG_BOOTSTRAP_PERMIT"
-log "This database is now the primary and the only node. With database.strict, writes block until a standby joins. To recreate the other nodes, run: pulumi up --refresh"
+log "This database is now the primary and the only node. To recreate the other nodes, run: pulumi up --refresh"

@@ -37,7 +37,6 @@ upgrade_print_state() {
     ! patroni_is "$NODE" primary || echo "writer $NODE"
     [ ! -e "$UPGRADE_LAST_PRIMARY_MARKER" ] || echo last-primary
     [ ! -e "$UPGRADE_STARTED_MARKER" ] || echo "since $(date -u -r "$UPGRADE_STARTED_MARKER" '+%F %T UTC')"
-    case $(pg_fact SETTINGS) in *synchronous_mode_strict=true*) echo strict ;; esac
     [ ! -e "$BACKUP_SETTINGS" ] || echo backups
 }
 
@@ -128,6 +127,8 @@ upgrade_take_over_cluster() {
     ! upgrade_owns_cluster || return 0
     systemctl stop patroni
     with_log_lock abandon_log_chain
+    # This node has no standby yet. The first one to join turns strict mode on again.
+    pg_set_cluster_settings synchronous_mode=true synchronous_mode_strict=false >/dev/null
     wait_for 30 clear_patroni_state 2>"$WORK/words" || fail "Cannot reset Patroni's state in etcd: $(backup_summarize_error <"$WORK/words")"
 }
 
@@ -160,6 +161,7 @@ upgrade_resume() {
         fail "Cannot start this node before the last primary of the old version, because it may lack commits. Start that server."
     fi
     upgrade_start_patroni
+    pg_apply_settings >/dev/null
     rm -f "$UPGRADE_LAST_PRIMARY_MARKER"
 }
 

@@ -33,8 +33,8 @@ describe("PostgreSQL", () => {
       /^DATABASE_PORT=5432\nDATABASE_NAME=app\nDATABASE_ENGINE=postgresql$/m,
     );
     const haproxy = renderBundleFor(stack({ port: 6000 }), "lb-dc1");
-    assert.match(haproxy, /:6000 transparent\n[^]*nbsrv\(database\.writer\)/);
-    assert.match(haproxy, /httpchk OPTIONS \/primary\n[^]*:5432 check port 8008 inter 500ms .*shutdown-sessions/);
+    assert.match(haproxy, /:6000 transparent\n[^]*default_backend database\.writer/);
+    assert.match(haproxy, /httpchk GET \/primary\n[^]*:5432 check port 8008 inter 500ms .*shutdown-sessions/);
   });
 
   test("changing the database engine of a deployed cluster is refused", () => {
@@ -61,14 +61,16 @@ describe("PostgreSQL", () => {
   test("changing `strict`, `leaderTtl` or the datacenters restarts no node, and yields valid Patroni timeouts", async () => {
     await fc.assert(
       fc.property(keys, fc.boolean(), (written, two) => {
-        const now = renderBundleFor(stack(written, two && written.strict !== true ? TWO_DATACENTERS : {}), "db-dc1");
+        const hasTwo = two && written.strict !== true;
+        const now = renderBundleFor(stack(written, hasTwo ? TWO_DATACENTERS : {}), "db-dc1");
         assert.deepEqual(
           changedFiles(renderBundleFor(stack(), "db-dc1"), now).filter(postgresql.needsRestartForFile),
           [],
         );
         const [, strict, ttl, retry] =
           /strict=(\w+) ttl=(\d+) loop_wait=1 retry_timeout=(\d+) \S+wal_sender_timeout=(?:\2)000"/.exec(now)!;
-        assert.deepEqual([strict, ttl], [String(written.strict ?? false), String(written.leaderTtl ?? 20)]);
+        assert.deepEqual([strict, ttl], [String(written.strict ?? !hasTwo), String(written.leaderTtl ?? 20)]);
+        assert.equal(now.includes("synchronous_mode=quorum"), strict === "true");
         assert.ok(Number(retry) >= 3 && 1 + 2 * Number(retry) <= Number(ttl));
       }),
       { numRuns: scaledRunCount(20) },
@@ -81,7 +83,7 @@ describe("PostgreSQL", () => {
     );
     const [standing, planned] = [
       parseDeployedState(stateOf(createPlan(specOf(stack())))),
-      createPlan(specOf(stack({ strict: true }))),
+      createPlan(specOf(stack({ strict: false }))),
     ];
     const told = summarizeDiff(
       computeClusterChange(planned, standing),
