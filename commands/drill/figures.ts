@@ -125,7 +125,7 @@ export function measureRecoveryMs(record: DrillRecord): number {
   const failures = attempts.filter(({ ok, at }) => !ok && at < end).map(({ at }) => at);
   const unmoved = mergeBalancerStatePeriods(record, startedAt, end).filter(({ samples }) => {
     const holders = balancerSamples.filter((_, lane) => samples[lane]?.heldVips.length);
-    return holders.length !== 1 || holders[0]!.machine === active;
+    return holders.length !== 1 || (holders[0]!.machine === active && !record.fault.recovery?.keepsVips);
   });
   const last = [...failures, ...unmoved.map(({ to }) => to)].reduce((latest, at) => Math.max(latest, at), startedAt);
   return Math.round(last - startedAt);

@@ -88,6 +88,10 @@ export async function prepareFaultContext({
   return { fleet, activeBalancer: active, cloud, writer: tier && (await findWriterServer(fleet, active, tier)) };
 }
 
+function toHomePage(target: TrafficTarget): TrafficTarget {
+  return { ...target, url: new URL("/", target.url).href, statusPattern: "^[234]" };
+}
+
 /** Injects one fault, measures its effect, reverts it, and checks that the cluster recovers. */
 export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<DrillResult> {
   const { fleet, vips, targets, tier, log = () => undefined } = setup;
@@ -102,7 +106,7 @@ export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<Dri
     from: tier.client ?? tier.servers.find((name) => ![...affected, pingSource].includes(name))!,
   };
   const watch = await DrillMonitor.start(fleet, { pingSource, pings: setup.pings, writeProbe, seconds });
-  const traffic = Traffic.start(targets, {
+  const traffic = Traffic.start(fault.affectsOnlyPages ? targets.map(toHomePage) : targets, {
     perSecond: setup.perSecond ?? 50,
     ...(setup.via ? { via: setup.via } : {}),
   });

@@ -27,6 +27,8 @@ export interface RecoveryTarget {
   seconds: number;
   /** Set if the VIPs must have moved exactly once by then. */
   movesOnce?: true;
+  /** Set if the fault is not the load balancer's, so that the VIPs need not move. */
+  keepsVips?: true;
 }
 
 export interface Fault {
@@ -42,6 +44,8 @@ export interface Fault {
   kind: "planned" | "crash" | "writer" | "other";
   /** For a fault that the load balancers' checkers detect: how soon every request must succeed again. */
   recovery?: RecoveryTarget;
+  /** Set if health checks pass during the fault, so that the drill must request the home page instead. */
+  affectsOnlyPages?: true;
   /** Set if the fault needs the cloud API in addition to SSH. */
   needs?: "cloud";
   /** Returns the servers that the fault affects. */

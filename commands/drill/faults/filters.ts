@@ -138,11 +138,29 @@ export function renderPacketLossScripts(address: string): FaultScripts {
   });
 }
 
+/** Drops the IP packets above 500 bytes on the interface with this address, in both directions, except those of SSH. */
+export function renderLargePacketLossScripts(address: string): FaultScripts {
+  const rule = "meta length > 500 drop";
+  return renderPacketFilterScripts(renderInterfaceLookup(address), {
+    in: `tcp dport 22 accept; tcp sport 22 accept; iifname "$interface" ${rule}`,
+    out: `tcp dport 22 accept; tcp sport 22 accept; oifname "$interface" ${rule}`,
+  });
+}
+
 /** Drops all packets from the given IPv4 addresses, except those of SSH sessions through this server. */
 export function renderAddressBlockScripts(addresses: readonly string[]): FaultScripts {
   return renderPacketFilterScripts("", {
     in: `tcp sport 22 accept; ip saddr { ${addresses.join(", ")} } drop`,
     out: "",
+  });
+}
+
+/** Resets this server's connections to the given `address:port` endpoints, if they are IPv4. */
+export function renderEndpointRejectScripts(endpoints: readonly string[]): FaultScripts {
+  const elements = endpoints.filter((each) => !each.startsWith("[")).map((each) => each.replace(":", " . "));
+  return renderPacketFilterScripts("", {
+    in: "",
+    out: `ip daddr . tcp dport { ${elements.join(", ")} } reject with tcp reset`,
   });
 }
 

@@ -8,8 +8,10 @@ import {
   renderLinkDownScripts,
   renderInterfaceLookup,
   renderAddressBlockScripts,
+  renderEndpointRejectScripts,
   renderGatewayLossScripts,
   renderIpv6RouteLossScripts,
+  renderLargePacketLossScripts,
   renderPacketLossScripts,
   renderPortBlockScripts,
   type MacAddresses,
@@ -91,6 +93,12 @@ export const networkFaults: Fault[] = [
     30,
     ({ fleet, activeBalancer: active }) => renderPacketLossScripts(fleet.outputs.servers[active]!.internal),
   ),
+  definePartialFault(
+    "large-packets-lost",
+    "the active load balancer's external interface drops large packets, as with a wrong MTU",
+    15,
+    ({ fleet, activeBalancer: active }) => renderLargePacketLossScripts(externalAddress(fleet, active)),
+  ),
   defineScriptedFault({
     name: "vrrp-filtered",
     description: "a firewall drops only the VRRP traffic to and from the active load balancer",
@@ -154,6 +162,19 @@ export const networkFaults: Fault[] = [
       assignScriptsToServers(
         listNearestAppServers(fleet, active),
         renderPacketFilterScripts("", { in: "tcp dport != 22 drop", out: "tcp sport != 22 drop" }),
+      ),
+  }),
+  defineScriptedFault({
+    name: "app-server-sick",
+    description: "one application server loses the database and the stores, but passes its health check",
+    kind: "other",
+    recovery: { seconds: 10, keepsVips: true },
+    affectsOnlyPages: true,
+    listAffectedServers: ({ fleet, activeBalancer: active }) => listNearestAppServers(fleet, active).slice(0, 1),
+    scripts: ({ fleet, activeBalancer: active }) =>
+      assignScriptsToServers(
+        listNearestAppServers(fleet, active).slice(0, 1),
+        renderEndpointRejectScripts(fleet.outputs.listeners[active]!),
       ),
   }),
 ];

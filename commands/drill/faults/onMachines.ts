@@ -19,6 +19,7 @@ interface ScriptedFaultDefinition {
   description: string;
   kind: Fault["kind"];
   recovery?: Fault["recovery"];
+  affectsOnlyPages?: true;
   listAffectedServers: (context: FaultContext) => string[];
   /** Returns the shell scripts that inject and revert the fault, for each affected server. */
   scripts: (context: FaultContext) => Promise<Map<string, FaultScripts>> | Map<string, FaultScripts>;
