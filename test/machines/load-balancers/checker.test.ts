@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../../clients/process/poll.ts";
 import {
   renderAddressBlockScripts,
+  renderLargePacketLossScripts,
   renderMacBlockScripts,
   renderPacketLossScripts,
   renderPortBlockScripts,
@@ -44,6 +45,10 @@ describe("one move restores the service", () => {
       renderPacketLossScripts(await addressOf(active, "external-ipv4")),
     "the internal interface loses packets": async (active) =>
       renderPacketLossScripts(await addressOf(active, "internal")),
+    "the external interface drops large packets": async (active) =>
+      renderLargePacketLossScripts(await addressOf(active, "external-ipv4")),
+    "the internal interface drops large packets": async (active) =>
+      renderLargePacketLossScripts(await addressOf(active, "internal")),
   };
   for (const [name, renderFault] of Object.entries(faults))
     test(name, async (t) => {

@@ -6,7 +6,9 @@ use Errno qw(ECONNREFUSED);
 use Socket qw(:DEFAULT SOCK_NONBLOCK IPPROTO_IP IP_TTL AI_NUMERICHOST getaddrinfo);
 
 my ($ICMP, $ICMPV6, $RAW_IP, $AF_PACKET, $ETH_P_ARP) = (1, 58, 255, 17, 0x0806);
-my $PING_ID = int(rand(0x8000)) * 2; # the next number marks pings through the gateway, whose replies prove nothing
+my ($IP_MTU, $IPV6, $IPV6_MTU) = (14, 41, 24);
+my $PING_ID = int(rand(0x4000)) * 4; # the next number marks pings through the gateway, whose replies prove nothing
+my $LARGE_PING_ID = $PING_ID + 2;
 # A protocol token. All pings from the VIP share it, so that a stateful firewall admits the reply to another server's.
 my $VIP_PING_ID = 0x6861;
 
@@ -52,6 +54,17 @@ sub send_ping {
     send($target->{socket}, echo_request($is_ipv6 ? 128 : 8, ping_id($target), $round, $payload), 0);
 }
 
+# Sends a ping that fills a packet, after send_ping. Clients beyond the gateway use no jumbo frames.
+sub send_large_ping {
+    my ($target) = @_;
+    my $socket = $target->{socket} or return;
+    my $is_ipv6 = $target->{address} =~ /:/;
+    my $mtu = unpack("i", getsockopt($socket, $is_ipv6 ? $IPV6 : IPPROTO_IP, $is_ipv6 ? $IPV6_MTU : $IP_MTU) // return);
+    $mtu = 1500 if $mtu > 1500 && $target->{kind} eq "gateway";
+    send($socket, echo_request($is_ipv6 ? 128 : 8, $LARGE_PING_ID, 0, "\0" x ($mtu - ($is_ipv6 ? 48 : 28))), 0);
+    $target->{large_losses}++;
+}
+
 # Hands a ping for a peer on this link to the gateway instead. With its own IP header, a packet's next hop is the
 # address given to send(); see raw(7).
 sub send_ping_through_gateway {
@@ -76,6 +89,8 @@ sub receive_pings {
         if ($type == ($is_ipv6 ? 129 : 0) && $id == ping_id($target)) {
             push @reports, ["echoed", $payload] if $target->{kind} eq "vip";
             $outcome = (($round - $sequence) & 0xffff) <= 1 ? "answered" : "late";
+        } elsif ($type == ($is_ipv6 ? 129 : 0) && $id == $LARGE_PING_ID) {
+            $target->{large_losses} = 0;
         } elsif ($type == 8 && $target->{kind} eq "peer" && !$is_ipv6) {
             my $ttl = unpack("x8 C", $packet);
             push @reports, [$ttl == 255 ? "direct" : "routed", $payload] if $ttl >= 254;

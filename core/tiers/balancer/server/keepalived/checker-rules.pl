@@ -16,6 +16,7 @@ my %KINDS = (
     link       => { weight => 100,  fall => 0.8, rise => 5,  longest_rise => 60 },
     gateway    => { weight => 100,  fall => 0.8, rise => 5,  longest_rise => 60 },
     route      => { weight => 100,  fall => 0.8, rise => 5,  longest_rise => 60 },
+    mtu        => { weight => 45,   fall => 5,   rise => 5,  longest_rise => 60 },
     port       => { weight => 10,   fall => 5,   rise => 5,  longest_rise => 60 },
     frontends  => { weight => 40,   fall => 3,   rise => 5,  longest_rise => 60 },
     backend    => { weight => 40,   fall => 6,   rise => 8,  longest_rise => 60 },
@@ -93,6 +94,13 @@ sub judge_loss {
     my $is_network_affected = sub { @_ > @live / 2 || any { $_->{kind} eq "gateway" } @_ };
     return 1 if $is_network_affected->(grep { @{ $_->{losses} } >= 10 && $_->{losses}[-1] > $round - rounds(3) } @live);
     return $is_network_affected->(grep { !has_clean_path($_) } @live) ? undef : 0;
+}
+
+# judge_mtu(TARGET…): fails if targets answer small pings, but none answers large ones. A target's `large_losses` counts
+# its consecutive unanswered large pings. Returns a FAILURE for record_result.
+sub judge_mtu {
+    my @live = grep { $_->{answers} } @_ or return undef;
+    return (any { $_->{large_losses} <= 1 } @live) ? 0 : 1;
 }
 
 # judge_backend(STATUS…): takes the servers' states in HAProxy's statistics, where "UP 1/2" has failed its last check.

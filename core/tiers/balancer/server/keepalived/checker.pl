@@ -33,7 +33,7 @@ my ($round, $question, %haproxy_results, @port_probes, %own_port_failures, $is_f
 
 sub add_target {
     my ($network, $source, $kind, $address) = @_;
-    push @targets, { network => $network, source => $source, kind => $kind, address => $address };
+    push @targets, { network => $network, source => $source, kind => $kind, address => $address, large_losses => 0 };
     push @{ $networks{$network} }, $targets[-1];
 }
 
@@ -108,10 +108,14 @@ sub list_direct_reports { return map { $_->{report} } grep { $_->{direct} && $_-
 # Other servers are pinged only to tell which end of a bad path between two load balancers is at fault.
 sub send_pings {
     my ($payload) = @_;
-    my $needs_servers = any { $_->{kind} eq "peer" && (!$_->{answers} || @{ $_->{losses} }) } @{ $networks{internal} };
+    my $needs_servers = any { $_->{kind} eq "peer" && (!$_->{answers} || @{ $_->{losses} } || $_->{large_losses} > 1) } @{ $networks{internal} };
     for my $target (@targets) {
         $target->{is_pinged} = $target->{kind} ne "server" || $needs_servers or next;
-        send_ping($target, $round, $target->{kind} eq "peer" && $target->{network} ne "external-ipv6" ? $payload : "");
+        my $gets_reports = $target->{kind} eq "peer" && $target->{network} ne "external-ipv6";
+        # A path that drops large packets may drop the report too. If both arrive, the second replaces the first.
+        send_ping($target, $round, format_short_report()) if $gets_reports && $target->{large_losses} > 3;
+        send_ping($target, $round, $gets_reports ? $payload : "");
+        send_large_ping($target) if $round % $SECOND == 0;
     }
     my @silent = grep { $_->{kind} eq "peer" && !$_->{answers} } @{ $networks{"external-ipv4"} };
     return unless @silent && $ipv4_gateway;
@@ -136,6 +140,7 @@ sub check_networks {
     for my $target (@targets) {
         if (!$target->{is_pinged}) {
             delete @$target{qw(socket answers answered_in losses)};
+            $target->{large_losses} = 0;
             next;
         }
         my ($outcome, @reports) = receive_pings($target, $round - 1);
@@ -145,12 +150,14 @@ sub check_networks {
         # A gateway that never answers fails this check on every load balancer, which moves nothing.
         record("gateway:$target->{network}", $target->{answers} ? 0 : 1);
         record("route:$target->{network}", has_default_route($target) ? 0 : 1);
+        record("mtu:$target->{network}:gateway", judge_mtu($target));
     }
     my (undef, @echoes) = $vip_target ? receive_pings($vip_target, $round) : ();
     accept_report($vip_target, @$_) for @echoes;
     for my $network (keys %networks) {
         record("link:$network", (any { $_->{answers} } @{ $networks{$network} }) ? 0 : 1);
         record("loss:$network", judge_loss($round, @{ $networks{$network} }));
+        record("mtu:$network", judge_mtu(@{ $networks{$network} }));
     }
 }
 
@@ -207,6 +214,11 @@ sub format_report {
     my @keys = sort keys %report;
     my $text = $REPORT_PREFIX . join("", map { "$_=$report{$_} " } grep({ !/^backend:/ } @keys), grep { /^backend:/ } @keys);
     return substr($text, 0, rindex($text, " ", $MAX_REPORT_BYTES));
+}
+
+sub format_short_report {
+    my @keys = grep { /^(?:id|vrrp|sees|haproxy|maintenance|mtu:.*)$/ || $report{$_} eq "bad" } sort keys %report;
+    return $REPORT_PREFIX . join(" ", map { "$_=$report{$_}" } @keys);
 }
 
 # Writes 1 or 0 for metrics-balancer.sh, once the gateway has answered any load balancer. Returns whether one has.

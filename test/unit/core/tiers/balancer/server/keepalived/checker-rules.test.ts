@@ -23,6 +23,8 @@ for my $round (1 .. rounds(60 + $SECONDS)) {
         for (qw(haproxy gateway:external-ipv4 route:external-ipv6 backend:db)) {
             record_result($self->{checks}{$_} //= new_check($_), $is->($_) ? 1 : 0);
         }
+        $self->{target}{large_losses} = $is->("large-ping") ? $self->{target}{large_losses} + 1 : 0 if $now % rounds(1) == 1;
+        record_result($self->{checks}{mtu} //= new_check("mtu"), judge_mtu($self->{target}));
         record_ping($self->{target}, $now, $is->("ping") ? "lost" : "answered");
         record_result($self->{checks}{loss} //= new_check("loss"), judge_loss($now, $self->{target}));
         my %report = (
@@ -97,6 +99,11 @@ describe("the master gives way", () => {
     assert.ok(first?.who === "a" && first.second < 25, JSON.stringify(first));
   });
 
+  test("within 10 s of losing only its large packets", () => {
+    const [first] = simulate(`$n eq "a" && $what eq "large-ping"`);
+    assert.ok(first?.who === "a" && first.second < 10, JSON.stringify(first));
+  });
+
   test("for a fault of its own, in addition to one that all share", () => {
     const changes = simulate(`$what =~ /^gateway/ || ($n eq "a" && $what =~ /^route/ && $t > 10)`);
     assert.deepEqual(changes, [{ second: 10.8, who: "a", verdict: "degraded" }]);
@@ -120,6 +127,7 @@ describe("the VIPs stay", () => {
     "if all lose the gateway": `$what =~ /^gateway/`,
     "if the standbys see a shared backend fail later and recover sooner": `$what eq "backend:db" && ($n eq "a" ? $t < 40 : $t > 4 && $t < 35)`,
     "if a shared backend flaps": `$what eq "backend:db" && ($t + ($n eq "a" ? 0 : 3)) % 20 < 10`,
+    "if the gateway answers nobody's large pings": `$what eq "large-ping"`,
     "if all lose packets": `$what eq "ping" && rand() < 0.3`,
     "after one outage of the master's that has ended": `$n eq "a" && $what eq "ping" && $t < 5`,
     "if the master's checker is starved": `$n eq "a" && $what eq "paused" && rand() < 0.9`,
