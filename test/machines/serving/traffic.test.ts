@@ -161,6 +161,14 @@ function testProxyLimits(): void {
       await app.output(`md5sum <${large} | cut -c 1-32`),
       "an upload that is larger than the spool must be streamed",
     );
+    await app.run(`cat /dev/zero >${UPLOAD_SPOOL_FOLDER}/.other`);
+    const upload = `curl -s -o /dev/null -w '%{http_code} ' -X PUT --data-binary @- http://$LISTEN_ADDRESS:$LISTEN_PORT/upload`;
+    assert.equal(
+      await app.output(`. /etc/ha-cluster/app.env; for size in 20k 2M; do head -c $size ${large} | ${upload}; done`),
+      "503 503",
+      "uploads to a disk that something else has filled",
+    );
+    await app.output(`rm ${UPLOAD_SPOOL_FOLDER}/.other`);
   });
 }
 

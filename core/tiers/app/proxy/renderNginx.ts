@@ -35,6 +35,12 @@ ${renderSymlinkRule(node, "on")}${renderLocations(node)}    }
         proxy_pass_header X-Accel-Redirect;
         proxy_pass_header Server;
         location / { ${FORWARD} }
+        # nginx's own 500 means that it cannot write the file, as on a full disk.
+        error_page 500 = @full;
+        location @full {
+            add_header ${PROXY_ERROR_HEADER} 1 always;
+            return 503;
+        }
     }
 }
 `;
