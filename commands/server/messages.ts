@@ -1,6 +1,8 @@
 import { formatColumns } from "../../core/base/format.ts";
 import {
   type DrainRecord,
+  formatEjectionHint,
+  isEjected,
   isUp,
   type BackendServerStatus,
   type RotationState,
@@ -129,7 +131,7 @@ export function describeFailedChecks(statesByBalancer: BackendStatesByBalancer, 
       )
       .map(
         ({ backend, status, check, since }) =>
-          `${server}: ${status} on ${name} (${backend}) for ${formatSeconds(since)}: ${check || "not checked yet"}`,
+          `${server}: ${status} on ${name} (${backend}) for ${formatSeconds(since)}: ${isEjected({ status }) ? formatEjectionHint(name) : check || "not checked yet"}`,
       ),
   );
 }

@@ -10,18 +10,18 @@ import { formatMarkdownTable } from "./report.ts";
 
 const USAGE = `npm run bench:checks -- [--seconds N] [--saturated]
 Measures the CPU time of the failover checks on three idle load balancers in containers. Needs root.
-Exits with 1 if they use more than 1% of a core.
+Exits with 1 if they use more than 1.5% of a core.
   --seconds N  the length of the measurement (default: 60, or 600 with --saturated)
   --saturated  instead, keep every core busy, replace the certificate and stop all backends; exits with 1 if the VIPs move`;
 
-const MAX_PERCENT = 1;
+const MAX_PERCENT = 1.5;
 
-/** Prints the uptime, then the CPU microseconds of the checker, of keepalived's track scripts and of keepalived itself. */
+/** Prints the uptime, then the CPU microseconds of the resident checks, of keepalived's track scripts and of keepalived itself. */
 const READ_USAGE = `cd /sys/fs/cgroup/unified 2>/dev/null || cd /sys/fs/cgroup
 used() { sed -n 's/^usage_usec //p' system.slice/$1.service/cpu.stat; }
 own=$(for pid in $(pgrep -x keepalived); do cat /proc/$pid/stat; done | awk '{ sum += $14 + $15 } END { printf "%.0f", sum * 10000 }')
 cut -d ' ' -f 1 /proc/uptime
-used ha-cluster-checker
+echo $(($(used ha-cluster-checker) + $(used ha-cluster-outliers)))
 echo $(($(used keepalived) - own))
 echo $own`;
 
@@ -44,7 +44,7 @@ async function reportCpuTime(trio: BalancerTrio, seconds: number): Promise<boole
   ]);
   console.log(
     formatMarkdownTable(
-      ["load balancer", "checker, %", "track scripts, %", "keepalived itself, %", "all checks, %"],
+      ["load balancer", "resident checks, %", "track scripts, %", "keepalived itself, %", "all checks, %"],
       rows,
     ),
   );

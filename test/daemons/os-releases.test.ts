@@ -55,6 +55,7 @@ const HAPROXY_PROBES: Probes<Omit<HaproxyFeatures, "poolsConnectionsBySni">> = {
     haproxyAccepts(tree, renderGlobalSection("ssl-default-bind-curves X25519:P-256")),
   canTestOpensslVersion: (tree) =>
     haproxyAccepts(tree, renderGlobalSection(".if openssl_version_atleast(3.5.0)\n.endif")),
+  supportsSetVarFmt: (tree) => haproxyAccepts(tree, renderFrontend("http-request set-var-fmt(txn.client) %[src]")),
   prometheus: (tree) => haproxyAccepts(tree, renderFrontend("http-request use-service prometheus-exporter")),
   supportsHttpRequestReturn: (tree) => haproxyAccepts(tree, renderFrontend("http-request return status 404")),
   supportsIdleCloseOnResponse: (tree) => haproxyAccepts(tree, renderFrontend("option idle-close-on-response")),

@@ -25,6 +25,7 @@ async function collectStatuses(release: TestableRelease, hasErrorLimit: boolean)
       // Older HAProxy versions do not support these settings.
       delete backend.uploads;
       delete backend.headers;
+      delete backend.outliers;
       if (!hasErrorLimit) delete backend.errorLimit;
     }
   }

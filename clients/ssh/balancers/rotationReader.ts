@@ -1,11 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { SERVER_SCRIPTS_DIR } from "../../../core/base/file.ts";
-import { type BackendServerStatus, isUp, parseRotationState } from "./rotationState.ts";
+import { type BackendServerStatus, isEjected, isUp, parseRotationState, type RotationState } from "./rotationState.ts";
 
 export const SHOW_ROTATION_COMMAND = `${SERVER_SCRIPTS_DIR}/rotation.sh show`;
 
-/** How long a server that has just started may take to pass its first health check, and all that `rise` requires. */
-const RETURN_MS = { firstCheck: 10_000, allChecks: 120_000 };
+/**
+ * How long a server that has just started may take to pass its first health check, and all that `rise` requires. If it
+ * was slow at first and got ejected, it has to pass the probes too.
+ */
+const RETURN_MS = { firstCheck: 10_000, probes: 30_000, allChecks: 120_000 };
 
 export interface LastHealthyOptions {
   /** The servers that the load balancers list, but that have never been deployed. */
@@ -60,23 +63,35 @@ export class RotationReader {
         await sleep(1000);
         continue;
       }
-      const causes = peers.map((each) => `${each.server} is ${each.status === "DRAIN" ? "drained" : "down"}`);
+      const causes = peers.map(
+        (each) => `${each.server} is ${each.status === "DRAIN" ? "drained" : isEjected(each) ? "ejected" : "down"}`,
+      );
       return `${name} is the last healthy server of service ${peers[0]!.backend} (${causes.join(", ")}), so restarting it interrupts that service`;
     }
   }
 
-  /** Returns the view of the first load balancer that answers, which is asked first from then on. Empty if none does. */
+  /**
+   * Returns the view of the first load balancer that answers, with the ejections of all, because only the active one sees
+   * the traffic. One that doesn't answer while another does is not asked again. Empty if none answers.
+   */
   private async readStatuses(): Promise<BackendServerStatus[]> {
-    for (const query of this.queries) {
-      const state = await query()
-        .then(parseRotationState)
-        .catch(() => undefined);
-      if (!state?.backendServers.length) continue;
-      this.queries = [query, ...this.queries.filter((other) => other !== query)];
-      const drained = state.drained.map(({ server }) => server);
-      return state.backendServers.map((each) => (drained.includes(each.server) ? { ...each, status: "DRAIN" } : each));
-    }
-    return [];
+    const answers = await Promise.all(
+      this.queries.map((query) =>
+        query()
+          .then(parseRotationState)
+          .catch(() => undefined),
+      ),
+    );
+    const states = answers.filter((state): state is RotationState => Boolean(state?.backendServers.length));
+    if (states.length === 0) return [];
+    this.queries = this.queries.filter((_, index) => answers[index]?.backendServers.length);
+    const drained = states[0]!.drained.map(({ server }) => server);
+    const ejected = states.flatMap(({ backendServers }) => backendServers.filter(isEjected));
+    return states[0]!.backendServers.map((each) =>
+      drained.includes(each.server)
+        ? { ...each, status: "DRAIN" }
+        : (ejected.find(({ backend, server }) => backend === each.backend && server === each.server) ?? each),
+    );
   }
 
   private warnOfMissingStatuses(): void {
@@ -88,6 +103,7 @@ export class RotationReader {
 
 function estimateReturnMs({ status }: BackendServerStatus): number {
   if (status === "DRAIN") return 0;
+  if (isEjected({ status })) return RETURN_MS.probes;
   return /^DOWN \d/.test(status) ? RETURN_MS.allChecks : RETURN_MS.firstCheck;
 }
 

@@ -71,6 +71,16 @@ export function isUp({ status }: BackendServerStatus): boolean {
   return /^(UP|no check)/.test(status);
 }
 
+/** Whether the server is in HAProxy's maintenance mode, which is how outliers.pl takes it out of rotation. */
+export function isEjected({ status }: { status: string }): boolean {
+  return status === "MAINT";
+}
+
+/** Says where to find out why a server is ejected. */
+export function formatEjectionHint(balancer: string): string {
+  return `it fails or delays requests that its peers serve, and returns once that ends. For details, run: ha-cluster ssh ${balancer} sudo journalctl -u ha-cluster-outliers`;
+}
+
 /** Parses one row of HAProxy's statistics CSV. Columns are found by name, because new HAProxy versions add some. */
 function parseBackendServerStatus(columns: readonly string[], cells: readonly string[]): BackendServerStatus {
   const cell = (name: string): string => cells[columns.indexOf(name)] ?? "";

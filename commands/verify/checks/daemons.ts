@@ -2,6 +2,7 @@ import type { Role } from "../../../core/plan/servers.ts";
 import { ACME_SHARE_SERVICE, ACME_TIMER } from "../../../core/tiers/balancer/render/acme.ts";
 import { DATABASE_PASSWORD_FILE } from "../../../core/tiers/app/render/environment.ts";
 import { CHECKER_SERVICE } from "../../../core/tiers/balancer/render/checker.ts";
+import { OUTLIERS_SERVICE } from "../../../core/tiers/balancer/render/outliers.ts";
 import { TICKLE_SERVICE } from "../../../core/tiers/app/render/tickle.ts";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../../core/tiers/daemon.ts";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines.ts";
@@ -60,7 +61,7 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
       configLoadedAtStartOf: "unit",
       requiresFile: `${SYSTEMD_UNIT_FOLDER}/${RELAY_UNIT}`,
     },
-    ...[CHECKER_SERVICE, ACME_TIMER, ACME_SHARE_SERVICE].map((unit): Daemon => ({
+    ...[CHECKER_SERVICE, OUTLIERS_SERVICE, ACME_TIMER, ACME_SHARE_SERVICE].map((unit): Daemon => ({
       unit,
       runMode: "always",
       configPaths: NO_CONFIG_FILES_PATTERN,

@@ -3,6 +3,8 @@ import type { DatabaseEngine } from "../../../core/tiers/database/engine.ts";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines.ts";
 import { type Finding, createRedeployFinding } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
+import { formatEjectionHint, isEjected } from "../../../clients/ssh/balancers/rotationState.ts";
+import { OUTLIERS_FILE } from "../../../core/tiers/balancer/render/outliers.ts";
 import type { MachineFacts } from "../gather/facts.ts";
 import { checkUnreplicatedTables } from "./tables.ts";
 import type { InspectedServer } from "./vrrp.ts";
@@ -16,6 +18,9 @@ import { filesOf } from "../../../core/state/ServerFiles.ts";
  */
 export function checkBackends(machine: DeployedMachine, facts: MachineFacts, broken: ReadonlySet<string>): Finding[] {
   const drained = new Set(facts.drained.map(({ server }) => server));
+  const watched = filesOf(machine)
+    .readList(OUTLIERS_FILE)
+    .map((line) => line.split(" ")[0]);
   return facts.backends
     .filter(({ server, status }) => server !== "BACKEND" && !/^(UP\b|no check)/.test(status) && !broken.has(server))
     .filter(({ backend, server }) => !drained.has(server) && !isWriterBackend(backend))
@@ -26,9 +31,12 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
       severity: "drift",
       expected: "UP",
       found: status,
-      hint: /^(DRAIN(?! 0%)|MAINT)/.test(status)
-        ? `the server was taken out of rotation manually in haproxy; to undo that, run ${formatServerCommand("ready", server)}`
-        : `fix any findings for ${server} first, then check systemctl --failed on it`,
+      hint:
+        isEjected({ status }) && watched.includes(backend)
+          ? `${server} is ejected: ${formatEjectionHint(machine.name)}`
+          : /^(DRAIN(?! 0%)|MAINT)/.test(status)
+            ? `the server was taken out of rotation manually in haproxy; to undo that, run ${formatServerCommand("ready", server)}`
+            : `fix any findings for ${server} first, then check systemctl --failed on it`,
     }));
 }
 

@@ -7,6 +7,7 @@ import { DAEMON_FEATURES_BY_OS_RELEASE } from "../../tiers/balancer/plan/osRelea
 import { type ConfigFile, file } from "../../base/file.ts";
 import { listRequiredLuaFiles } from "../../tiers/balancer/render/requestQueue.ts";
 import { renderCheckerFiles } from "../../tiers/balancer/render/checker.ts";
+import { renderOutlierFiles } from "../../tiers/balancer/render/outliers.ts";
 import { renderCertificateLists } from "../../tiers/balancer/render/haproxy.ts";
 import { VRRP_PASSWORD_FILE } from "../../tiers/balancer/render/keepalived.ts";
 import {
@@ -51,6 +52,7 @@ export function selectExistingHostFiles(
   return [
     ...files.filter(({ path }) => MANAGED_PATHS.includes(path)),
     ...renderCheckerFiles(plan, node),
+    ...renderOutlierFiles(node.haproxy),
     ...renderCertificateLists(node.haproxy),
     ...renderBackendFiles(node.haproxy),
     ...listRequiredLuaFiles(node.haproxy),
@@ -80,7 +82,7 @@ export function renderBalancerAdoptionSettings(plan: Plan, node: PlannedLoadBala
   const yesOrNo = (value: boolean): string => (value ? "yes" : "no");
   const paths = [
     ...MANAGED_PATHS,
-    ...renderCheckerFiles(plan, node).map(({ path }) => path),
+    ...[...renderCheckerFiles(plan, node), ...renderOutlierFiles(node.haproxy)].map(({ path }) => path),
     ...(node.configureIpv6 && node.external.ipv6 !== undefined ? [ADDRESSES_FILE, MANAGED_INTERFACES_FILE] : []),
     ...renderBackendFiles(node.haproxy).map(({ path }) => path),
     ...listRequiredLuaFiles(node.haproxy).map(({ path }) => path),

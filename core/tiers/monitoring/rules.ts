@@ -201,6 +201,14 @@ const AVAILABILITY_RULES: Record<string, AlertRule> = {
     summary: "<server> fails the health check of <proxy>",
     command: VERIFY,
   },
+  ServerEjected: {
+    // The average keeps the alert firing while a server returns for a few seconds, and is ejected again.
+    expr: `max by (customer, server) (avg_over_time(haproxy_server_status{${HAPROXY},state="MAINT"}[3m])) > 0.5 ${UNLESS_SERVER_ALERTS}`,
+    for: "1m",
+    severity: "warning",
+    summary: "<server> is out of rotation, because it fails or delays requests that its peers serve",
+    command: VERIFY,
+  },
   WorkerCrashing: {
     expr: `sum by (customer, group, name) (${byServer("ha_cluster_worker_crashing", "group", "name")}) > 0`,
     for: "5m",

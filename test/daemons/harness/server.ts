@@ -5,6 +5,7 @@ import type { ReceivedRequest } from "./haproxySandbox.ts";
 
 let lastHealthCheck: ReceivedRequest | undefined;
 let healthQuery = "";
+let posts = 0;
 const heldRequests = { arrived: 0, open: 0 };
 
 /** Renders the accept header of RFC 6455, section 4.2.2. HAProxy verifies it for HTTP/2 clients. */
@@ -27,13 +28,22 @@ function renderAcceptHeader(key: string | undefined): string {
  *   /hold          never responds
  *   /held          returns how many /hold requests have arrived, and how many are still open
  *   /set-health?status=404&after=2.5   applies those parameters to /healthz on every server
+ *   /set-pages?status=500&after=2.5    applies them to everything but /healthz on this server
+ *   /posts         returns how many POST requests all servers have received
  *
  * The `X-Served-By` header contains the server's address. An upgraded connection echoes all data that it receives.
  */
 for (const endpoint of process.argv.slice(2)) {
   const [address, port] = endpoint.split("=");
+  let pagesQuery = "";
   const server = createServer((request, response) => {
     const { method, url, httpVersion, rawHeaders } = request;
+    if (method === "POST") posts++;
+    if (url!.startsWith("/set-pages?")) pagesQuery = url!;
+    if (url === "/posts" || url === pagesQuery) {
+      response.end(String(posts));
+      return;
+    }
     if (url === "/upload") {
       request.resume().on("end", () => response.end());
       return;
@@ -63,7 +73,7 @@ for (const endpoint of process.argv.slice(2)) {
       response.end();
       return;
     }
-    const query = url === "/healthz" ? healthQuery : url!;
+    const query = url === "/healthz" ? healthQuery : `${pagesQuery}&${url!}`;
     response.statusCode = Number(/status=(\d+)/.exec(query)?.[1] ?? 200);
     const answer = JSON.stringify(url === "/checked" ? lastHealthCheck : url === "/held" ? heldRequests : received);
     setTimeout(() => response.end(answer), Number(/after=([\d.]+)/.exec(query)?.[1] ?? 0) * 1000);

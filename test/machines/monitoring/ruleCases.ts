@@ -110,6 +110,7 @@ function describeServer(name: string, role: string): Series {
     ...ofJob("haproxy", {
       up: "1",
       'haproxy_server_status proxy="web",server="app1",state="DOWN"': "0",
+      'haproxy_server_status proxy="web",server="app1",state="MAINT"': "0",
       'haproxy_server_status proxy="database.writer",server="db1",state="DOWN"': "1",
       'haproxy_server_status proxy="database.readers",server="db2",state="DOWN"': "0",
       'haproxy_backend_status proxy="web",state="UP"': "1",
@@ -141,7 +142,7 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     12,
     {
       "backend_status.*web": "0",
-      "server_status.*web": "1",
+      "server_status.*web.*DOWN": "1",
       status_code: "503",
       "5xx": "200+200",
       ...unhealthy("app1"),
@@ -227,6 +228,13 @@ const CASES: [string, number, Series, RuleCase["labels"], string][] = [
     DB2_FAILS_CHECK,
     { server: "db2", proxy: "database.readers" },
     "db2 fails the health check of database.readers",
+  ],
+  [
+    "ServerEjected",
+    5,
+    { 'server_status.*lb1.*"MAINT"': "1" },
+    { server: "app1" },
+    "app1 is out of rotation, because it fails or delays requests that its peers serve",
   ],
   ["WorkerCrashing", 8, { worker_crashing: "1" }, JOB, "The worker mail of app is in a crash loop on 1 of its servers"],
   ["WorkerNotRunning", 8, { worker_started: "0" }, JOB, "No server of app runs the worker mail"],

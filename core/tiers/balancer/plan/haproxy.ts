@@ -166,6 +166,13 @@ export interface Backend {
   retries?: number;
   /** A server is marked down after this many consecutive failed connections, without waiting for a health check. */
   errorLimit?: number;
+  /** Set if a server that does worse than its peers is ejected; see outliers.pl. */
+  outliers?: {
+    /** The backends of one application group share their evidence and their ejections. */
+    group: string;
+    /** The URL to probe if no other is known. Absent if the servers don't speak plain HTTP, and so can't be probed. */
+    homePage?: string;
+  };
   /** All load balancers send every connection to the same server, until that server fails. There is no failback. */
   stickyWriter?: boolean;
   waitsFor?: ServerWait;

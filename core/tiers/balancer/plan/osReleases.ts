@@ -98,6 +98,8 @@ function listHaproxyFeatures(version: string) {
     supportsDefaultBindCurves: isAtLeast(version, "2.2"),
     /** Whether haproxy supports `.if openssl_version_atleast(…)`. */
     canTestOpensslVersion: isAtLeast(version, "2.5"),
+    /** Whether haproxy supports the action `set-var-fmt`. */
+    supportsSetVarFmt: isAtLeast(version, "2.5"),
     /** Whether haproxy includes the Prometheus exporter. Without it, the metrics port serves haproxy's stats page. */
     prometheus: isAtLeast(version, "2.0"),
     /** Whether haproxy supports `http-request return`. */

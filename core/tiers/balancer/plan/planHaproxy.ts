@@ -345,6 +345,19 @@ function planServerQueue(
  */
 const BALANCE_WITH_QUEUE = "leastconn";
 
+/** gRPC reports its errors with status 200, and sends many requests over one connection. */
+function planOutlierDetection(
+  { servers: group, options = {}, ...service }: Service,
+  check: Backend["check"],
+  apps: BackendServer[],
+  { supportsSetVarFmt }: HaproxyFeatures,
+): Pick<Backend, "outliers"> {
+  if (!supportsSetVarFmt || service.kind !== "http" || check.kind !== "http" || options.grpc || apps.length < 2)
+    return {};
+  const homePage = `${service.https ? "https" : "http"}://${check.host}/`;
+  return { outliers: { group, ...(!options.serverTls && !options.sendProxy && { homePage }) } };
+}
+
 function planServiceBackend(
   spec: Spec,
   service: Service,
@@ -355,10 +368,11 @@ function planServiceBackend(
   const { server, tunnel, queue } = service.timeouts;
   const { options, maxConnectionsPerServer: maxConnections } = service;
   const sessionCookie = planSessionCookie(spec, service);
+  const check = planServiceCheck(spec, service);
   return {
     name: service.name,
     mode: service.kind,
-    check: planServiceCheck(spec, service),
+    check,
     balance:
       options?.balance ??
       (service.kind === "http" && typeof maxConnections !== "number" ? "roundrobin" : BALANCE_WITH_QUEUE),
@@ -373,6 +387,7 @@ function planServiceBackend(
     ...(server !== undefined && { serverTimeout: server }),
     ...(tunnel !== undefined && { tunnelTimeout: tunnel }),
     ...planDrainSettings(apps),
+    ...planOutlierDetection(service, check, apps, release),
     ...(queue !== undefined && { queueTimeout: queue }),
     ...(service.kind === "http" && { ...planUploadLimits(spec, service, release), ...planServerQueue(service, apps) }),
     servers: apps.map((app) => ({

@@ -9,6 +9,7 @@ import {
   KEEPALIVED_SANDBOX_OVERRIDES,
 } from "../../../base/confinement.ts";
 import { renderCheckerFiles } from "./checker.ts";
+import { renderOutlierFiles } from "./outliers.ts";
 import { renderDeployJumpFiles } from "../../app/render/deployKeys.ts";
 import { renderHostIpv6Files, selectExistingHostFiles } from "../../../hosts/render/existing.ts";
 import { renderCertificateLists, renderHaproxy } from "./haproxy.ts";
@@ -49,6 +50,7 @@ export function renderLoadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): 
     file("/etc/keepalived/keepalived.conf", renderKeepalived(node.hostname, node.syncGroup)),
     file("/etc/systemd/system/keepalived.service.d/ha-cluster.conf", renderKeepalivedDropIn(node.syncGroup)),
     ...renderCheckerFiles(plan, node),
+    ...renderOutlierFiles(node.haproxy),
     renderSandboxDropIn("keepalived", KEEPALIVED_SANDBOX_OVERRIDES),
     file("/etc/haproxy/haproxy.cfg", renderHaproxy(node.haproxy)),
     ...renderCertificateLists(node.haproxy),

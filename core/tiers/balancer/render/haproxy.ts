@@ -29,6 +29,7 @@ import {
   renderServerQueueRules,
 } from "./backendOptions.ts";
 import { quoteWord, renderExtraLines, renderLines, withExtraLines } from "./haproxySyntax.ts";
+import { renderOutlierRules, renderResponseRing } from "./outliers.ts";
 import { renderPathNormalization } from "./pathNormalization.ts";
 import { renderRoutingRules, renderSniRules } from "./routingRules.ts";
 import { renderSessionCookieRules, renderSessionRoutes } from "./stickiness.ts";
@@ -42,6 +43,7 @@ export function renderHaproxy(haproxy: HaproxyPlan): string {
     withExtraLines(renderGlobalSection(haproxy) + renderGlobalTuning(haproxy), extraLines.global),
     withExtraLines(renderDefaultsSection(haproxy), extraLines.defaults),
     ...renderResolversSections(haproxy),
+    ...renderResponseRing(haproxy),
     ...(haproxy.peers ? [renderPeersSection(haproxy.peers)] : []),
     ...haproxy.frontends.map((front) => withExtraLines(renderFrontend(front, haproxy), front.extraLines)),
     ...haproxy.backends.map((back) => withExtraLines(renderBackend(back, haproxy), back.options?.extraLines?.backend)),
@@ -254,6 +256,7 @@ function renderBackend(back: Backend, haproxy: HaproxyPlan): string {
     renderServerQueueRules(back, haproxy),
     back.uploads ? renderUploadLimits(back.uploads, acls) : "",
     renderSessionCookieRules(back),
+    renderOutlierRules(back),
   ].join("");
   const check = back.check.kind === "none" ? "" : ` check${renderServerCheckOptions(back)}`;
   // In plain TCP, a client may close its sending side and still expect a response.

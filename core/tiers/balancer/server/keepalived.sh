@@ -12,6 +12,7 @@ RELAY_SETTINGS=/etc/ha-cluster/relay
 RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 CHECKER=ha-cluster-checker.service
 CHECKER_SETTINGS=/etc/ha-cluster/checker
+OUTLIERS=ha-cluster-outliers.service # see outliers.pl
 
 # Moves the VIPs away before the active load balancer is changed. Lowering the priority through a tracked script moves
 # them without downtime, whereas the FAULT state would leave a gap. Open connections continue; see drain.sh.
@@ -82,18 +83,22 @@ $(recent_logs ha-cluster-relay)"
     log "relay: up"
 }
 
-# Starts, restarts or removes the resident checker (see checker.pl). It reads its settings only when it starts, so it
+# Starts, restarts or removes the resident checks. checker.pl reads its settings only when it starts, so it
 # never looks for an address or a backend that the push has yet to set up.
 keepalived_configure_checker() {
     if is_managed_file $CHECKER_SETTINGS && file_changed $CHECKER_SETTINGS /etc/ha-cluster/networks; then
         systemctl try-restart $CHECKER
     fi
     update_running_unit $CHECKER
+    update_running_unit $OUTLIERS
 }
 
 keepalived_remove_checker() {
-    systemctl stop $CHECKER 2>/dev/null || :
-    rm -f /etc/systemd/system/*.target.wants/$CHECKER
+    local unit
+    for unit in $CHECKER $OUTLIERS; do
+        systemctl stop "$unit" 2>/dev/null || :
+        rm -f /etc/systemd/system/*.target.wants/"$unit"
+    done
 }
 
 keepalived_apply_config() {

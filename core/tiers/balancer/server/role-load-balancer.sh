@@ -158,6 +158,7 @@ load_balancer_unapplied_files() {
     ! is_managed_file "$KEEPALIVED_CONFIG" || is_keepalived_up_to_date || echo "$KEEPALIVED_CONFIG"
     ! is_managed_file "$RELAY_UNIT" || is_relay_working || echo "$RELAY_SETTINGS"
     ! is_managed_file "$CHECKER_SETTINGS" || is_unit_running_and_enabled "$CHECKER" || echo "$CHECKER_SETTINGS"
+    ! is_managed_file "/etc/systemd/system/$OUTLIERS" || is_unit_running_and_enabled "$OUTLIERS" || echo "/etc/systemd/system/$OUTLIERS"
     ! has_stray_vips || echo "$VIPS"
 }
 

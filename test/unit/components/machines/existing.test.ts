@@ -72,12 +72,14 @@ describe("resource graph of load balancers on existing hosts", () => {
       "/etc/ha-cluster/checker",
       "/etc/ha-cluster/listeners",
       "/etc/ha-cluster/networks",
+      "/etc/ha-cluster/outliers",
       "/etc/ha-cluster/vips",
       "/etc/haproxy/draining.lua",
       "/etc/haproxy/haproxy.cfg",
       "/etc/keepalived/keepalived.conf",
       "/etc/network/interfaces.d/ha-cluster",
       "/etc/systemd/system/ha-cluster-checker.service",
+      "/etc/systemd/system/ha-cluster-outliers.service",
       "/etc/systemd/system/keepalived.service.d/ha-cluster.conf",
     ]);
     const kept = String(commands("-adoption")[0]!.inputs.stdin);

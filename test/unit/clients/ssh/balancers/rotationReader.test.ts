@@ -29,6 +29,13 @@ test("a server with a drain record doesn't count, and is updated first", async (
   assert.deepEqual(await reader.sortUnhealthyFirst([{ name: "a" }, { name: "b" }]), [{ name: "b" }, { name: "a" }]);
 });
 
+test("a server that any load balancer has ejected doesn't count, and is updated first", async () => {
+  const views = ["UP", "MAINT"].map((status) => () => show(["web,a,UP", `web,b,${status}`]));
+  const reader = new RotationReader(views, rejectWarning);
+  assert.ok(await reader.describeLastHealthyServer("a", { waits: false }));
+  assert.deepEqual(await reader.listServersOutOfRotation(), ["b"]);
+});
+
 test("a server that has just been updated gets time to pass its health checks", async () => {
   const statuses = ["DOWN 1/2", "UP"];
   const reader = new RotationReader([() => show(["web,a,UP", `web,b,${statuses.shift()!}`])], rejectWarning);
