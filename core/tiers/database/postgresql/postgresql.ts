@@ -153,8 +153,9 @@ export const postgresql: DatabaseEngine = {
     const { leaderTtl, watchdog } = { ...DEFAULT_POSTGRESQL_SETTINGS, ...settings };
     return {
       // After `leaderTtl`, etcd expires the leader lock (0.5 s), the standby notices (1 s), waits for the old primary's
-      // status (2 s) and is promoted (1 s). Two health checks (0.7 s) and the next test write (0.2 s) follow.
-      seconds: leaderTtl + 6,
+      // status (2 s) and for the other standby (2 s), and is promoted (1 s). Two health checks (0.7 s) and the next test
+      // write (0.2 s) follow.
+      seconds: leaderTtl + 8,
       keepsAcknowledgedWrites: true,
       stepDownSeconds: leaderTtl / 2,
       ...(watchdog && { watchdogSettingName: "database.watchdog" }),

@@ -43,7 +43,7 @@ describe("choosing the tier and writer for a drill", () => {
       ]),
       [
         ["database", 3310, 4, true, 10],
-        ["database.writer", 5432, 26, true, 30],
+        ["database.writer", 5432, 28, true, 32],
         ["redis.writer", 6379, 8.5, false, 13],
         ["mongodb.writer", 27017, 28, true, 32],
         ["elasticsearch.all", 9200, 9, true, 13],
