@@ -7,7 +7,7 @@ import { TICKLE_SERVICE } from "../../../core/tiers/app/render/tickle.ts";
 import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../../../core/tiers/daemon.ts";
 import { detectDeployedDatabaseEngine } from "../../../core/tiers/database/engines.ts";
 import { DISK_RESERVE_DAEMON } from "../../../core/tiers/database/reserve/reserve.ts";
-import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected.ts";
+import { CONNECTIVITY_MONITOR, DISK_MONITOR } from "../../../core/tiers/elected/elected.ts";
 import { type Finding, createRedeployFinding } from "../finding.ts";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed.ts";
 import type { MachineFacts, SystemdUnitStatus } from "../gather/facts.ts";
@@ -72,7 +72,7 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
   ],
   database: [CONNECTIVITY_MONITOR, DISK_RESERVE_DAEMON, FIREWALL_DAEMON],
   witness: [FIREWALL_DAEMON],
-  store: [CONNECTIVITY_MONITOR, FIREWALL_DAEMON],
+  store: [CONNECTIVITY_MONITOR, DISK_MONITOR, FIREWALL_DAEMON],
   storage: [
     ...STORAGE_SERVICES.map((name): Daemon => ({
       unit: `${name}.service`,

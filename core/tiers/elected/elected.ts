@@ -22,6 +22,16 @@ export const CONNECTIVITY_MONITOR: Daemon = {
   requiresFile: MONITOR_UNIT_PATH,
 };
 
+const DISK_MONITOR_UNIT_NAME = "ha-cluster-disk-monitor.service";
+
+export const DISK_MONITOR: Daemon = {
+  unit: DISK_MONITOR_UNIT_NAME,
+  runMode: "always",
+  configPaths: NO_CONFIG_FILES_PATTERN,
+  configLoadedAtStartOf: "main",
+  requiresFile: `/etc/systemd/system/${DISK_MONITOR_UNIT_NAME}`,
+};
+
 /**
  * The settings of the service that detects lost connectivity on a database or data store server with pings. All
  * addresses are on the internal network.
@@ -66,6 +76,34 @@ ExecStart=${command.join(" ")}
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=CAP_NET_RAW ${capability}
+${renderSystemdSandbox()}
+[Install]
+WantedBy=multi-user.target
+`,
+  );
+}
+
+/** Renders the unit that kills the daemon `unit` if only this server's disk hangs. Its peers listen on `port`. */
+export function renderDiskMonitorUnit(
+  unit: string,
+  folder: string,
+  peers: readonly string[],
+  port: number,
+): ConfigFile {
+  const script = `${SERVER_SCRIPTS_DIR}/elected-disk.pl`;
+  return file(
+    DISK_MONITOR.requiresFile!,
+    `[Unit]
+Description=Stops a store's server whose disk hangs
+ConditionPathExists=${script}
+StartLimitIntervalSec=0
+
+[Service]
+Environment=OTHERS=${peers.toSorted().join()} PORT=${port}
+ExecStart=${script} ${unit} ${folder}
+Restart=always
+RestartSec=1
+CapabilityBoundingSet=CAP_NET_RAW CAP_DAC_OVERRIDE
 ${renderSystemdSandbox()}
 [Install]
 WantedBy=multi-user.target

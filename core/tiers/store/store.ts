@@ -81,6 +81,8 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** Renders the files whose change restarts nothing. The hook NAME_apply_cluster_settings applies them. */
   renderReloadedFiles?(settings: z.output<z.ZodObject<Keys>>, address: string): ConfigFile[];
   daemons: Daemon[];
+  /** Set if the first daemon keeps answering its peers while this folder's disk hangs, and so has to be killed. */
+  monitoredDataFolder?: string;
   /** Returns the data store's failover guarantees. If absent, `ha-cluster drill` does not test a writer failure. */
   failover?(settings: z.output<z.ZodObject<Keys>>): FailoverGuarantee;
   /**

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../clients/process/poll.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
 import { assertFlushed, COMMITS } from "../harness/disks.ts";
 import { storeFaults } from "../harness/store-faults.ts";
@@ -9,7 +10,17 @@ import { setUpVendorStore } from "../harness/vendor-stores.ts";
 const { store } = setUpVendorStore("mongodb", { downAfter: 2000 });
 const { cut, uncut, testAllFaults, testFullDisk } = storeFaults(store, "the writer", () => store().waitForWriter());
 
-testAllFaults();
+testAllFaults({
+  "has a hung disk": {
+    // MongoDB keeps acknowledging writes until its buffers are full, so wait for the failover itself.
+    inject: async (writer) => {
+      writer.hangDisk();
+      const findWriter = async () => store().servers[await store().waitForWriter([])];
+      await until("another writer", async () => (await findWriter()) !== writer, Boolean, { seconds: 90 });
+    },
+    heal: (writer) => Promise.resolve(writer.resumeDisk()),
+  },
+});
 
 test("the writer flushes each write to disk", async (t) => {
   const machines = [store().servers[await store().waitForWriter()]!];

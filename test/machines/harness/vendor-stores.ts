@@ -23,7 +23,7 @@ export function setUpVendorStore(name: VendorStoreName, keys: object = {}) {
   const { unit } = getStoreDefinition(name).daemons[0]!;
 
   before(async () => {
-    site = Site.open(name === "mongodb" ? { image: "debian-12" } : {});
+    site = Site.open(name === "mongodb" ? { image: "debian-12", hasOwnDisks: true } : {});
     const namespace = site.addNamespace("mirror", ["internal"]);
     runSyncOrThrow("ip", "-n", namespace, "address", "add", `${MIRROR}/26`, "dev", "eth0");
     repository = await serveRepository(name, MIRROR, (...command) => ["ip", ["netns", "exec", namespace, ...command]]);

@@ -1,10 +1,18 @@
 #!/bin/sh
-# Manages the service that makes a writer step down when it cannot reach the load balancer (see elected.ts). Sourced by
-# the database engines and stores that elect their writer.
+# Manages the services that make a server give way when it cannot reach the load balancer, or when its disk hangs (see
+# elected.ts). Sourced by the database engines and stores that elect their writer.
 set -eu
 
-CONNECTIVITY_MONITOR_UNIT=/etc/systemd/system/ha-cluster-elected.service
+ELECTED_MONITOR_UNITS='ha-cluster-elected.service ha-cluster-disk-monitor.service'
 
-elected_update_monitor_service() { update_running_unit "${CONNECTIVITY_MONITOR_UNIT##*/}"; }
+elected_update_monitor_service() {
+    local unit
+    for unit in $ELECTED_MONITOR_UNITS; do update_running_unit "$unit"; done
+}
 
-elected_unapplied_files() { ! is_managed_file $CONNECTIVITY_MONITOR_UNIT || is_unit_running_and_enabled "${CONNECTIVITY_MONITOR_UNIT##*/}" || echo $CONNECTIVITY_MONITOR_UNIT; }
+elected_unapplied_files() {
+    local unit
+    for unit in $ELECTED_MONITOR_UNITS; do
+        ! is_managed_file "/etc/systemd/system/$unit" || is_unit_running_and_enabled "$unit" || echo "/etc/systemd/system/$unit"
+    done
+}

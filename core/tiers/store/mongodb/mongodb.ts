@@ -59,6 +59,7 @@ export const mongodb: Store<typeof MONGODB_SETTING_SCHEMAS> = {
     file(`${CONFIG_DIRECTORY}/mongod.conf`, renderMongodConfig(address, memberAddresses)),
     file("/etc/systemd/system/mongod.service", SYSTEMD_UNIT_TEXT),
   ],
+  monitoredDataFolder: "/var/lib/mongodb",
   daemons: [
     {
       unit: "mongod.service",

@@ -9,7 +9,7 @@ import type { BackupSecrets } from "../../backup/backup.ts";
 import { renderBackupClientFiles, renderBackupClientSecretFiles } from "../../backup/render/proxy.ts";
 import { isStoreBackedUp } from "../backup.ts";
 import { planConnectivityMonitors } from "../../balancer/plan/writerWatches.ts";
-import { renderConnectivityMonitorUnit } from "../../elected/elected.ts";
+import { renderConnectivityMonitorUnit, renderDiskMonitorUnit } from "../../elected/elected.ts";
 import { renderSystemFiles } from "../../../push/render/system.ts";
 
 export function renderStoreServerFiles(node: PlannedStoreServer): ConfigFile[] {
@@ -92,12 +92,16 @@ export function storePasswordVariables(uses: readonly string[], secrets: StorePa
 }
 
 export function renderStoreSystemFiles(plan: Plan, node: PlannedStoreServer): ConfigFile[] {
-  const { packages, daemons } = getStoreDefinition(node.store);
+  const { packages, daemons, port, monitoredDataFolder } = getStoreDefinition(node.store);
   return [
     ...renderSystemFiles(plan, node, {
       heldPackages: packages.map((name) => `^${name}$`),
       services: daemons.map(({ unit }) => unit.replace(/\.service$/, "")),
     }),
     ...planConnectivityMonitors(plan, node).map(renderConnectivityMonitorUnit),
+    // A single peer has no quorum.
+    ...(monitoredDataFolder && node.peers.length > 1
+      ? [renderDiskMonitorUnit(daemons[0]!.unit, monitoredDataFolder, node.peers, port)]
+      : []),
   ];
 }
