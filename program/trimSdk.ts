@@ -36,5 +36,5 @@ function isOwnFrame(frame: NodeJS.CallSite): boolean {
 const formatWithSourceMaps = Error.prepareStackTrace.bind(Error);
 Error.prepareStackTrace = (error, frames): unknown =>
   error.constructor === Error && error.message === ""
-    ? ["Error", ...frames.filter((frame) => !isOwnFrame(frame))].join("\n    at ")
+    ? ["Error", ...frames.filter((frame) => !isOwnFrame(frame)).map(String)].join("\n    at ")
     : formatWithSourceMaps(error, frames);

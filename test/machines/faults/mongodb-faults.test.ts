@@ -18,7 +18,7 @@ testAllFaults({
       const findWriter = async () => store().servers[await store().waitForWriter([])];
       await until("another writer", async () => (await findWriter()) !== writer, Boolean, { seconds: 90 });
     },
-    heal: (writer) => Promise.resolve(writer.resumeDisk()),
+    heal: (writer) => Promise.try(() => writer.resumeDisk()),
   },
 });
 

@@ -32,7 +32,10 @@ const { cut, uncut, testAllFaults, testFullDisk } = storeFaults(
 );
 
 testAllFaults({
-  "has a hung disk": { inject: (writer) => writer.hangDisk(), heal: (writer) => Promise.resolve(writer.resumeDisk()) },
+  "has a hung disk": {
+    inject: (writer) => writer.hangDisk(),
+    heal: (writer) => Promise.try(() => writer.resumeDisk()),
+  },
   "is partitioned from its peers but not from clients": {
     maxLostWrites: MAX_UNREPLICATED_WRITES,
     inject: async (writer) => {

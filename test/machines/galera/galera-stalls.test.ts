@@ -153,7 +153,7 @@ const hungDisk = {
     const readSize = () => sql(otherNodes(at)[0]!, "SHOW STATUS LIKE 'wsrep_cluster_size'").catch(String);
     await until("the node to leave the cluster", readSize, (size) => size.endsWith("\t2"), { seconds: 60 });
   },
-  heal: (at: number) => Promise.resolve(cluster.servers[at]!.resumeDisk()),
+  heal: (at: number) => Promise.try(() => cluster.servers[at]!.resumeDisk()),
 };
 
 losesNothing({
