@@ -26,7 +26,7 @@ export function renderAutoUpgradeExclusions(
  */
 function renderUnattendedUpgrades(packages: readonly string[]): string {
   const heldPackages = ["^keepalived$", "^haproxy$", "^nftables$", ...packages];
-  return `// ha-cluster: npm run patch updates these, and reboots, one machine at a time.
+  return `// \`ha-cluster patch\` updates these, and reboots, one machine at a time.
 Unattended-Upgrade::Package-Blacklist {
 ${heldPackages.map((expression) => `    "${expression}";\n`).join("")}};
 Unattended-Upgrade::Automatic-Reboot "false";
