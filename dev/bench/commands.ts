@@ -1,5 +1,5 @@
 import "../harness/isolateEnvironment.ts";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { exec } from "../../clients/process/exec.ts";
 import { ROOT } from "../harness/lab/paths.ts";
@@ -34,14 +34,15 @@ async function compare(title: string, runs: number, rival: Action, ours: Action)
 
 async function runCommandIn(checkout: string, { env, options }: Stack, [name, ...args]: string[]): Promise<void> {
   const selection = ["--stack", STACK_NAME, "--config-file", options.configFile!];
-  const command = ["commands/bin.js", name!, ...selection, ...args];
+  const { bin } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as { bin: { "ha-cluster": string } };
+  const command = [bin["ha-cluster"], name!, ...selection, ...args];
   const { code, stdout, stderr } = await exec(process.execPath, command, { cwd: checkout, env });
   // An older `verify` may report this version's files as drift.
   if (code > (name === "verify" && checkout !== ROOT ? 1 : 0)) throw new Error(stdout + stderr);
 }
 
 async function main([checkout = "", runs = "3"]: string[]): Promise<void> {
-  if (!checkout || !existsSync(join(checkout, "commands/bin.js")) || !(Number(runs) >= 1)) throw new Error(USAGE);
+  if (!checkout || !existsSync(join(checkout, "package.json")) || !(Number(runs) >= 1)) throw new Error(USAGE);
   const stack = await ensureDeployed(stackFile(), createPrivateFolder("bench"));
   for (const command of COMMANDS) {
     // Fill the compilers' caches.

@@ -1,6 +1,6 @@
 /**
  * The port of the backup proxy, an SSH server on each database server. Stores and the shared storage back up through
- * it, so they hold no credentials for the repository; see node/backup-proxy.sh.
+ * it, so they hold no credentials for the repository; see server/backup-proxy.sh.
  */
 export const BACKUP_PROXY_PORT = 922;
 

@@ -38,7 +38,7 @@ export const DATABASE_CERTIFICATES_FILE = "/etc/ha-cluster/secrets/database-tls"
 
 /**
  * Releases up to 0.3.0 lack this file. The push that adds it to a deployed database restarts nothing, and leaves that to
- * `ha-cluster patch`; see node/database-peer-tls.sh.
+ * `ha-cluster patch`; see server/database-peer-tls.sh.
  */
 export const PEER_TLS_FILE = file("/etc/ha-cluster/peer-tls", "# The database's members use mutual TLS.\n");
 
@@ -51,7 +51,7 @@ export function isTlsLevelAtLeast(cluster: Pick<DatabaseCluster, "settings">, st
   return DATABASE_TLS_LEVELS.indexOf(getDatabaseTlsLevel(cluster)) >= DATABASE_TLS_LEVELS.indexOf(step);
 }
 
-/** Renders the lines of a node's settings file that node/database-tls.sh reads. */
+/** Renders the lines of a node's settings file that server/database-tls.sh reads. */
 export function renderTlsSettings(cluster: DatabaseCluster): string {
   const level = isTlsLevelAtLeast(cluster, "offered") ? `TLS=${getDatabaseTlsLevel(cluster)}\n` : "";
   return `${level}CERTIFICATES=${DATABASE_CERTIFICATES_FILE}\n`;

@@ -15,7 +15,7 @@ export const STORAGE_MOUNT_POINT = "/srv/storage";
 /** The parent of the exported folders, one for each group of application servers. */
 export const STORAGE_EXPORT_ROOT = `${STORAGE_MOUNT_POINT}/shared`;
 
-/** The DRBD resource. `disk` is a link to the data node's volume or disk, which node/storage-volume.sh creates. */
+/** The DRBD resource. `disk` is a link to the data node's volume or disk, which server/storage-volume.sh creates. */
 export const DRBD_RESOURCE = { name: "shared", device: "/dev/drbd0", disk: "/dev/ha-cluster-data" };
 
 export const STORAGE_PORTS = { corosync: 5405, drbd: 7789, nfs: 2049 };
@@ -72,7 +72,7 @@ export function computeFileSystemUuid(clusterName: string, originalNetwork: stri
   return digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
 }
 
-/** The arguments of node/check-disk.sh and node/storage-volume.sh. The schema allows no path that needs quoting. */
+/** The arguments of server/check-disk.sh and server/storage-volume.sh. The schema allows no path that needs quoting. */
 export function formatDiskArguments({ path, fileSystemUuid }: DataDisk, size: number): string {
   return `${path} ${fileSystemUuid} ${size}`;
 }

@@ -300,7 +300,7 @@ class MariadbDumpAdapter extends DumpAdapter {
   }
 }
 
-/** Removes the collation for MySQL that an export writes after MariaDB's; see node/galera-portable.pl. */
+/** Removes the collation for MySQL that an export writes after MariaDB's; see server/galera-portable.pl. */
 function removeMysqlAlternatives(tokens: SqlToken[]): void {
   const COMMENT_TOKENS = 5;
   for (let at = tokens.length - 1; at >= COMMENT_TOKENS; at--)

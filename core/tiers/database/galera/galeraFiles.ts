@@ -8,12 +8,12 @@ import type { WitnessDefinition } from "../engine.ts";
 /** The path of the configuration file that MariaDB reads only at startup. */
 export const MARIADB_STARTUP_CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
 
-/** The path of the option file with `database.settings`; see node/galera-options.sh. */
+/** The path of the option file with `database.settings`; see server/galera-options.sh. */
 export const MARIADB_OPTIONS_FILE = "/etc/mysql/mariadb.conf.d/63-ha-cluster-settings.cnf";
 
 const MARIADB_DROP_IN = "/etc/systemd/system/mariadb.service.d/ha-cluster.conf";
 
-/** The paths of MariaDB's certificate authority and node certificate files; see node/galera-tls.sh. */
+/** The paths of MariaDB's certificate authority and node certificate files; see server/galera-tls.sh. */
 const TLS_PATHS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };
 
 /**
@@ -138,7 +138,7 @@ export function renderMariadbClientFiles(cluster: DatabaseCluster): ConfigFile[]
     : [file("/etc/mysql/conf.d/ha-cluster-client.cnf", "[client-mariadb]\nloose-skip-ssl-verify-server-cert\n")];
 }
 
-/** MariaDB ignores this option group. node/galera-sizes.sh reads it at the next start. */
+/** MariaDB ignores this option group. server/galera-sizes.sh reads it at the next start. */
 function renderWriteSetCacheFiles(cluster: DatabaseCluster): ConfigFile[] {
   const size = cluster.settings.writeSetCache as number | undefined;
   return size === undefined

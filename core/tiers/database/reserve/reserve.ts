@@ -15,7 +15,7 @@ export const DISK_RESERVE_DAEMON: Daemon = {
   requiresFile: UNIT_PATH,
 };
 
-/** Renders the unit of node/reserve-watch.pl. Changing it restarts only that script. */
+/** Renders the unit of server/reserve-watch.pl. Changing it restarts only that script. */
 export function renderDiskReserveUnit(
   { engine, nodes, diskReserve }: DatabaseCluster,
   { dataFolder, services }: DatabaseEngine,
