@@ -347,7 +347,7 @@ const BALANCE_WITH_QUEUE = "leastconn";
 
 /** gRPC reports its errors with status 200, and sends many requests over one connection. */
 function planOutlierDetection(
-  { servers: group, options = {}, ...service }: Service,
+  { options = {}, ...service }: Service,
   check: Backend["check"],
   apps: BackendServer[],
   { supportsSetVarFmt }: HaproxyFeatures,
@@ -355,7 +355,7 @@ function planOutlierDetection(
   if (!supportsSetVarFmt || service.kind !== "http" || check.kind !== "http" || options.grpc || apps.length < 2)
     return {};
   const homePage = `${service.https ? "https" : "http"}://${check.host}/`;
-  return { outliers: { group, ...(!options.serverTls && !options.sendProxy && { homePage }) } };
+  return { outliers: { group: apps[0]!.name, ...(!options.serverTls && !options.sendProxy && { homePage }) } };
 }
 
 function planServiceBackend(
