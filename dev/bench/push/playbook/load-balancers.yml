@@ -52,11 +52,12 @@
       notify: keepalived
       tags: keepalived
 
-    - name: draining.lua
+    - name: Lua scripts
       ansible.builtin.copy:
-        src: "{{ tree }}/etc/haproxy/draining.lua"
-        dest: /etc/haproxy/draining.lua
+        src: "{{ tree }}/etc/haproxy/{{ item }}"
+        dest: "/etc/haproxy/{{ item }}"
         mode: "0644"
+      loop: [draining.lua, hold-clients.lua]
 
     - name: haproxy.cfg
       ansible.builtin.copy:
