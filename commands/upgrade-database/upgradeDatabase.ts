@@ -167,8 +167,9 @@ export async function rollBackUpgrade(
   }
   for (const output of await runStepOnAll(newer, hasSwitched ? "discard writes" : "discard")) if (output) log(output);
   log(`starting version ${versionOf(older[0]!)} on ${listNames(older)}. If this is interrupted, run the command again`);
-  await runStepOnAll(lastPrimary, "resume");
-  await runStepOnAll(older, "resume");
+  const resume = older.length === 1 ? "resume alone" : "resume";
+  await runStepOnAll(lastPrimary, resume);
+  await runStepOnAll(older, resume);
   if (hasSwitched) await takeFirstBackup(lastPrimary[0]!, log);
   log(
     `The old version runs again. Repeat the upgrade, or restore the previous \`database.image\` and run: pulumi up${missing.length > 0 ? " --refresh" : ""}`,

@@ -151,6 +151,18 @@ describe("upgrading PostgreSQL to Debian 13", () => {
     assert.deepEqual(await readEverything([0, 1, 2]), original);
   });
 
+  test("going back without the old standby accepts writes", async () => {
+    const standby = 3 - (await world.cluster.waitForWriter(OLD_NODES));
+    await world.killBefore("start", () => world.upgrade());
+    world.unreachable = [world.databaseServers[standby]!.name];
+    await world.rollBack();
+    world.unreachable = [];
+    await waitForVersion(15);
+    assert.equal(await world.query("CREATE TABLE alone (); DROP TABLE alone"), "");
+    await world.rollBack();
+    await world.cluster.waitForWriter(OLD_NODES);
+  });
+
   test("a run that is killed after the load resumes with that copy, and loses no write", async (t) => {
     const lost = await countLostWrites(t, "postgresql", world.cluster.runAsClient, async () => {
       await world.killBefore("start", () => world.upgrade({ skipTestLoad: false }));

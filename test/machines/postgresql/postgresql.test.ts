@@ -292,6 +292,13 @@ test("after two nodes are permanently lost, their replacements do not bootstrap,
   const readMode = () => cluster.sql(last, "SHOW synchronous_standby_names");
   assert.equal(await cluster.query("UPDATE first SET word = word"), "");
   assert.equal(await readMode(), "");
+
+  const editEngine = (edit: string) => fresh.output(`sed -i '${edit}' /opt/ha-cluster/engine-postgresql.sh`);
+  await editEngine("$ a postgresql_prepare_databases() { fail injected; }");
+  assert.match((await cluster.push(writer)).stderr, /injected/);
+  await until("the primary to commit alone again", readMode, (names) => names === "", { seconds: 30 });
+  assert.equal(await cluster.query("UPDATE first SET word = word"), "");
+  await editEngine("$ d");
   for (const at of [writer, synchronous]) assertDone(await cluster.push(at));
   assert.match(await settings(), /synchronous_mode_strict: true/);
 });

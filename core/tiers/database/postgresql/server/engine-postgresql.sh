@@ -88,6 +88,7 @@ postgresql_apply_config() {
     rm -f "$PG_BOOTSTRAP_PERMIT"
     etcd_stop_accepting_plain_members
     pg_remove_former_members
+    case $(pg_settings_lacking) in *strict=true*) : >"$INCOMING/made-strict" ;; esac
     pg_apply_settings
     # Secrets are pushed before files, while this node still has the old database.settings. Applying those would revert
     # the new settings that another node has already applied to the cluster.
@@ -110,13 +111,16 @@ postgresql_pending_restart() { "$HERE/postgresql-defaults.sh" pending; }
 
 postgresql_prepare_databases() { [ "$BUNDLE" != files ] || ! is_managed_file $PATRONI_UNIT || pg_create_extensions; }
 
-# Stops the node so that the cluster no longer depends on it, but keeps its data.
+# Stops the node so that the cluster no longer depends on it, but keeps its data. If it was the first standby, the
+# primary must be able to commit alone again.
 pg_roll_back_first_push() {
     local facts tree
     facts=$PG_SETTINGS_FILE
     while read -r tree; do
         PG_SETTINGS_FILE=$tree$facts
-        [ ! -e "$PG_SETTINGS_FILE" ] || (pg_stop) || :
+        [ -e "$PG_SETTINGS_FILE" ] || continue
+        [ ! -e "$INCOMING/made-strict" ] || (pg_allow_commits_alone) || :
+        (pg_stop) || :
     done <"$INCOMING/old-trees"
     PG_SETTINGS_FILE=$facts
     systemctl -q disable --now patroni etcd 2>/dev/null || :
@@ -202,6 +206,9 @@ pg_set_cluster_settings() {
     run_patronictl edit-config --force --quiet $(printf -- '--set %s ' "$@") "$(pg_fact CLUSTER)" >/dev/null
     log "patroni: set $* on all nodes"
 }
+
+# Relaxes strict mode, until the push of the next standby turns it on again.
+pg_allow_commits_alone() { pg_set_cluster_settings synchronous_mode=true synchronous_mode_strict=false; }
 
 pg_settings_are_applied() {
     local missing

@@ -179,8 +179,8 @@ pg_settings_lacking() {
     for each in $(pg_fact SETTINGS); do
         ! patroni_config_has "$config" "$each" || continue
         case $each in
-        synchronous_mode=quorum) pg_supports_quorum_commit || each=synchronous_mode=true ;;
-        synchronous_mode_strict=true) pg_has_standby || continue ;;
+        'synchronous_mode=quorum') pg_supports_quorum_commit || each=synchronous_mode=true ;;
+        'synchronous_mode_strict=true') pg_has_standby || continue ;;
         esac
         patroni_config_has "$config" "$each" || echo "$each"
     done

@@ -51,11 +51,13 @@ postgresql_reserve_refuse() {
     fi
 }
 
-# Only a checkpoint deletes WAL, and an idle server skips them.
+# Only a checkpoint deletes WAL, and an idle server skips them. A standby that is away has no slot, so only
+# wal_keep_size keeps what it needs from the primary.
 delete_spare_wal() {
-    local setting
+    local setting settings="$PG_RESERVE_WAL_SETTINGS"
+    patroni_is "$(pg_fact NODE)" replica || are_all_standbys_streaming || settings=$(echo "$settings" | grep -v ^wal_keep_size)
     {
-        echo "$PG_RESERVE_WAL_SETTINGS" | while read -r setting; do
+        echo "$settings" | while read -r setting; do
             grep -qs "^${setting%% *} " "$PG_DATA/postgresql.auto.conf" || echo "ALTER SYSTEM SET $setting; SELECT pg_reload_conf();"
         done
         echo CHECKPOINT

@@ -12,7 +12,7 @@
 #   start [ADDRESS]  on the new node: makes the copy the cluster's data
 #   release          on the old nodes: undoes `serve`
 #   discard [writes] on the new node: undoes `start`, which needs the argument
-#   resume           undoes `stop`
+#   resume [alone]   undoes `stop`; `alone` means that this node will have no standby
 #
 # Both versions share one etcd cluster, which keeps running. That preserves Patroni's settings and the witness's vote.
 set -eu
@@ -127,8 +127,7 @@ upgrade_take_over_cluster() {
     ! upgrade_owns_cluster || return 0
     systemctl stop patroni
     with_log_lock abandon_log_chain
-    # This node has no standby yet. The first one to join turns strict mode on again.
-    pg_set_cluster_settings synchronous_mode=true synchronous_mode_strict=false >/dev/null
+    pg_allow_commits_alone >/dev/null
     wait_for 30 clear_patroni_state 2>"$WORK/words" || fail "Cannot reset Patroni's state in etcd: $(backup_summarize_error <"$WORK/words")"
 }
 
@@ -160,6 +159,7 @@ upgrade_resume() {
     elif [ -n "$(pg_id)" ] && ! upgrade_owns_cluster; then
         fail "Cannot start this node before the last primary of the old version, because it may lack commits. Start that server."
     fi
+    [ "${1-}" != alone ] || pg_allow_commits_alone >/dev/null
     upgrade_start_patroni
     pg_apply_settings >/dev/null
     rm -f "$UPGRADE_LAST_PRIMARY_MARKER"
