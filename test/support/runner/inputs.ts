@@ -42,9 +42,10 @@ export class PartInputs {
   private findNamedFiles(testFiles: readonly string[], all: readonly string[]): Set<string> {
     const found = new Set(testFiles);
     for (const file of found) {
-      if (!isTestCode(file)) continue;
+      if (!isTestCode(file) || !all.includes(file)) continue;
       for (const [, name] of readFileSync(join(this.root, file), "utf8").matchAll(/"([\w./-]+\.(?:ts|md))"/g)) {
-        if (name!.startsWith(".")) found.add(join(dirname(file), name!));
+        // In a program that a test passes to `node -e`, the name is relative to the checkout.
+        if (name!.startsWith(".")) found.add(join(dirname(file), name!)).add(join(name!));
         else for (const path of all) if (`/${path}`.endsWith(`/${name!}`)) found.add(path);
       }
     }
