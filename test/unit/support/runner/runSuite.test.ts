@@ -153,3 +153,13 @@ test("every test file belongs to a suite, and the suites name no missing file", 
     files.map((path) => join(ROOT, "test", path)).sort(),
   );
 });
+
+test("a program that a test passes to Node.js names its inputs relative to the checkout", (t) => {
+  const { write, checkout } = setUp(t);
+  write("test/machines/a.test.ts", 'exec(`require("./test/support/helper.ts")`)');
+  const computeDigest = (helper: string): string => {
+    write("test/support/helper.ts", helper);
+    return new PartInputs(checkout).computeDigest({ testFiles: ["test/machines/a.test.ts"] });
+  };
+  assert.notEqual(computeDigest("1"), computeDigest("2"));
+});
