@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { constants, createReadStream, statSync } from "node:fs";
+import { Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { crc32, createGunzip } from "node:zlib";
@@ -33,7 +34,9 @@ export async function readArchiveHashAndSize(path: string): Promise<PackedArchiv
 /** Throws if the file is gzipped and damaged. Readers of tar archives may stop before the checksum at its end. */
 export async function checkGzipFile(file: string): Promise<void> {
   if ((await buffer(createReadStream(file, { end: 1 }))).toString("hex") !== "1f8b") return;
-  await pipeline(createReadStream(file), createGunzip({ chunkSize: 2 ** 20 }).resume());
+  // Without a last stream, the pipeline could end before the decompressor has checked the file's end.
+  const discard = new Writable({ write: (_chunk, _encoding, done) => done() });
+  await pipeline(createReadStream(file), createGunzip({ chunkSize: 2 ** 20 }), discard);
 }
 
 /** Reads a tar archive, which may be compressed, and throws if it is damaged. An entry's body can be read until the next. */
