@@ -355,7 +355,7 @@ function planOutlierDetection(
   if (!supportsSetVarFmt || service.kind !== "http" || check.kind !== "http" || options.grpc || apps.length < 2)
     return {};
   const homePage = `${service.https ? "https" : "http"}://${check.host}/`;
-  return { outliers: { group: apps[0]!.name, ...(!options.serverTls && !options.sendProxy && { homePage }) } };
+  return { outliers: { group: apps[0]!.hostname, ...(!options.serverTls && !options.sendProxy && { homePage }) } };
 }
 
 function planServiceBackend(
