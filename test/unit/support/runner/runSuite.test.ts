@@ -156,10 +156,10 @@ test("every test file belongs to a suite, and the suites name no missing file", 
 
 test("a program that a test passes to Node.js names its inputs relative to the checkout", (t) => {
   const { write, checkout } = setUp(t);
-  write("test/machines/a.test.ts", 'exec(`require("./test/support/helper.ts")`)');
+  write("test/machines/NAME.test.ts", 'exec(`require("./test/support/NAME.ts")`)');
   const computeDigest = (helper: string): string => {
-    write("test/support/helper.ts", helper);
-    return new PartInputs(checkout).computeDigest({ testFiles: ["test/machines/a.test.ts"] });
+    write("test/support/NAME.ts", helper);
+    return new PartInputs(checkout).computeDigest({ testFiles: ["test/machines/NAME.test.ts"] });
   };
   assert.notEqual(computeDigest("1"), computeDigest("2"));
 });
