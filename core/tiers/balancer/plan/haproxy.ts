@@ -168,7 +168,7 @@ export interface Backend {
   errorLimit?: number;
   /** Set if a server that does worse than its peers is ejected; see outliers.pl. */
   outliers?: {
-    /** The group's first server, which a rename keeps. A group's backends share their evidence and their ejections. */
+    /** The group's first service, which outlasts renaming it. A group's backends share their evidence and ejections. */
     group: string;
     /** The URL to probe if no other is known. Absent if the servers don't speak plain HTTP, and so can't be probed. */
     homePage?: string;

@@ -347,6 +347,7 @@ const BALANCE_WITH_QUEUE = "leastconn";
 
 /** gRPC reports its errors with status 200, and sends many requests over one connection. */
 function planOutlierDetection(
+  { services }: Spec,
   { options = {}, ...service }: Service,
   check: Backend["check"],
   apps: BackendServer[],
@@ -355,7 +356,8 @@ function planOutlierDetection(
   if (!supportsSetVarFmt || service.kind !== "http" || check.kind !== "http" || options.grpc || apps.length < 2)
     return {};
   const homePage = `${service.https ? "https" : "http"}://${check.host}/`;
-  return { outliers: { group: apps[0]!.hostname, ...(!options.serverTls && !options.sendProxy && { homePage }) } };
+  const group = services.find(({ servers }) => servers === service.servers)!.name;
+  return { outliers: { group, ...(!options.serverTls && !options.sendProxy && { homePage }) } };
 }
 
 function planServiceBackend(
@@ -387,7 +389,7 @@ function planServiceBackend(
     ...(server !== undefined && { serverTimeout: server }),
     ...(tunnel !== undefined && { tunnelTimeout: tunnel }),
     ...planDrainSettings(apps),
-    ...planOutlierDetection(service, check, apps, release),
+    ...planOutlierDetection(spec, service, check, apps, release),
     ...(queue !== undefined && { queueTimeout: queue }),
     ...(service.kind === "http" && { ...planUploadLimits(spec, service, release), ...planServerQueue(service, apps) }),
     servers: apps.map((app) => ({
