@@ -12,7 +12,7 @@ mapfile -t go_files < <(list_new_files '*.go')
 echo "checking ${#python_files[@]} Python files and ${#go_files[@]} Go files"
 
 if [ ${#python_files[@]} -gt 0 ]; then
-    bin=$(PYTHONPATH=lab /usr/bin/python3 -m cloudlab.install tests)/bin
+    bin=$(PYTHONPATH=dev/lab /usr/bin/python3 -m cloudlab.install tests)/bin
     "$bin/ruff" check --no-cache --config dev/lab/pyproject.toml "${python_files[@]}"
     # The exempt modules and OpenStack's libraries have no types, so new code may call and subclass untyped code.
     [ ${#python_sources[@]} = 0 ] || "$bin/mypy" --strict --follow-imports=silent --ignore-missing-imports \
