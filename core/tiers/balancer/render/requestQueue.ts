@@ -133,7 +133,10 @@ register_hold("hold_for_elected_writer", 1, function(txn, client, backend, comma
     local first_passes, second_passes = up[1].handle:get_stats().status == "UP", up[2].handle:get_stats().status == "UP"
     if first_passes ~= second_passes then up[first_passes and 2 or 1].handle:check_force_down() end
   end
-  return #up == 1 and has_answered_since(client.since, up[1].address, command ~= "-" and command .. "\r\n" or nil, ".")
+  if #up ~= 1 then return false end
+  -- After HAProxy has started, a server counts as up until its first check.
+  up[1].is_checked = up[1].is_checked or not up[1].handle:get_stats().check_status:find("INI")
+  return up[1].is_checked and has_answered_since(client.since, up[1].address, command ~= "-" and command .. "\r\n" or nil, ".")
 end)
 
 -- A node that is about to become the writer must first apply its predecessor's writes, or clients would read stale data.
