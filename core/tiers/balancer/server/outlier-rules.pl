@@ -183,7 +183,7 @@ sub review_group ($memory, $view) {
     delete @$excused{ grep { $excused->{$_} <= $now } keys %$excused };
     $memory->{up} = [grep { $servers->{$_}{state} eq "up" } sort keys %$servers];
     $memory->{rollout} = is_rolling_out(values %$servers) ? { map { $_ => $servers->{$_}{release} } keys %$servers } : {};
-    $memory->{open} = { map { $_ => [@{ $memory->{open}{$_} // [] }, $servers->{$_}{open}] } keys %$servers };
+    $memory->{open} = { map { $_ => [@{ $memory->{open}{$_} // [0] }, $servers->{$_}{open}] } keys %$servers };
     splice(@$_, 0, -7) for grep { @$_ > 7 } values %{ $memory->{open} };
     $view->{by_server} = { group_by(sub ($sample) { $sample->{server} }, @{ $view->{samples} }) };
     $memory->{trouble} = { map {
