@@ -51,7 +51,7 @@ export function runCli(name: string, stack: Stack, ...args: string[]): Promise<E
 /** Like {@link runCli}, but asserts success and returns stdout. */
 export async function runCliOrFail(name: string, stack: Stack, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await runCli(name, stack, ...args);
-  assert.equal(code, 0, stdout + stderr);
+  assert.equal(code, 0, `${stderr}\n${stdout}`);
   return stdout;
 }
 
