@@ -1,5 +1,6 @@
 import { describeLockHolder } from "../../clients/ssh/lock/lockSession.ts";
 import { formatColumns, formatUtcMinute } from "../../core/base/format.ts";
+import { describeOutages } from "./outages.ts";
 import type { StatusSection } from "./page/renderStatusPage.ts";
 import {
   type BackendStatus,
@@ -15,8 +16,10 @@ import { describeRecoveryGap } from "../backup/recoveryGaps.ts";
 export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {
   const problems = status.servers.flatMap((server) => server.problems.map((text) => [server.name, text]));
   const sections = [...formatStatusSection("Server problems", problems), ...listStatusSections(status, now)];
+  const outages = describeOutages(status);
   return [
     `Stack ${stackName}`,
+    ...(outages.length > 0 ? [outages.join("\n")] : []),
     ...(status.operation ? [`Locked by ${describeLockHolder(status.operation)}`] : []),
     ...(status.alerts ? [formatAlerts(status.alerts)] : []),
     ...sections.map(({ title, rows, notes = [] }) =>
@@ -77,10 +80,6 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
       backups.flatMap(({ name, testedAt }) =>
         testedAt === undefined ? [] : [[name, testedAt === null ? "none yet" : formatPastTime(testedAt, now)]],
       ),
-    ),
-    formatStatusSection(
-      "Unreachable servers",
-      unreachable.map(({ server, reason }) => [server, reason]),
     ),
   ];
   return sections.flat().map((section) => (typeof section === "string" ? { title: section, rows: [] } : section));

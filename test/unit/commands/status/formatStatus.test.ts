@@ -113,8 +113,25 @@ test("unreachable servers are listed, and do not hide the others", () => {
   });
   assert.match(text, /no reachable holder[^]*reported by dev-lb-dc2[^]*dev-db-dc1 +writer/);
   assert.match(text, /dev-db-dc3 +unknown +unreachable/);
-  assert.match(text, /Unreachable servers\n +dev-db-dc3 +Connection timed out\n +dev-lb-dc1 /);
+  for (const name of lost) assert.match(text, new RegExp(`^${name} is down`, "m"));
   assert.match(text, /ha-cluster verify --stack dev$/);
+});
+
+test("a silent datacenter is reported as one outage, unless a server answers or no load balancer does", () => {
+  const lose = (pattern: RegExp, reason: string): string => {
+    const { inspections } = observe();
+    const lost = inspections.filter(({ machine }) => pattern.test(machine.name));
+    return screen({
+      inspections: inspections.filter((each) => !lost.includes(each)),
+      unreachable: lost.map(({ machine }) => ({ name: machine.name, reason })),
+    });
+  };
+  const silent = lose(/dc2/, "Connection closed by UNKNOWN port 65535");
+  assert.deepEqual(silent.match(/^\S+ is down/gm), ["dc2 is down"]);
+  assert.doesNotMatch(silent, /65535/);
+  const refused = lose(/dc2/, "Permission denied (publickey).");
+  assert.match(refused, /dev-db-dc2.*Permission denied/);
+  for (const text of [refused, lose(/./, "Connection timed out")]) assert.doesNotMatch(text, /is down/);
 });
 
 test("with no server reachable, certificates are still shown, and nothing is reported as absent", () => {
