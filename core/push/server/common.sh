@@ -95,6 +95,7 @@ is_text_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1";
 register_secrets() {
     [ ! -e "$1" ] || find "$1" -type f -exec awk '
         FILENAME ~ /\/app\.env$/ && /^DATABASE_(NAME|USER)=/ { next }
+        FILENAME ~ /\/expanded-environment$/ { next } # its secrets are in other files too
         sub(/^[A-Za-z0-9_]+=/, "") {
             # Unescape the value, because daemons print it unescaped.
             if (gsub(/^["\047]|["\047]$/, "")) { gsub(/\\"/, "\""); gsub(/\\\$/, "$"); gsub(/\\`/, "`"); gsub(/\\\\/, "\\") }

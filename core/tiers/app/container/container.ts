@@ -28,7 +28,9 @@ export const container: Runtime = {
   systemdService: planService(OWN_COMMAND),
   planCustomService: ({ command = OWN_COMMAND, port }) => planService(command, port),
   renderConfigFiles: (group) => {
-    const variables = sortUnique((group.environment ?? []).map(([name]) => name));
+    const variables = sortUnique(
+      [...(group.environment ?? []), ...(group.variableTemplates ?? [])].map(([name]) => name),
+    );
     const settings = { port: group.port, folders: listImageFolders(group), variables };
     return [file(SETTINGS_FILE, `${JSON.stringify(settings, undefined, 2)}\n`)];
   },

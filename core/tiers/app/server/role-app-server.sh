@@ -132,7 +132,7 @@ app_server_post_push() {
 app_server_apply_config() {
     local was_out_of_rotation is_healthy
     workers_stop_removed
-    update_connection_urls
+    update_connection_files
     reload_unit_files
     app_stop_removed_agent
     apply_network_config
@@ -233,7 +233,7 @@ app_server_unapplied_files() {
 
 app_is_healthy_and_current() {
     # shellcheck disable=SC2046 # one word per path
-    is_unit_running_and_enabled app && app_is_healthy && are_connection_urls_current &&
+    is_unit_running_and_enabled app && app_is_healthy && are_connection_files_current &&
         ! file_changed_while_running "$(running_process_start_time "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
 }
 
