@@ -1,6 +1,6 @@
 import type { RebootPolicy, ServerUpdateStatus } from "./facts.ts";
 import type { PlannedPatch } from "./formatPlan.ts";
-import { type PatchActions, type PatchOutcome, runPatchRollout } from "./rollout.ts";
+import { type PatchActions, type PatchOutcome, runPatchRollout, waitForHealthyCluster } from "./rollout.ts";
 
 export interface RestartActions extends PatchActions {
   /** Returns the server's current status, or an error message. */
@@ -21,7 +21,7 @@ export async function patchInRounds(
   signal: AbortSignal,
 ): Promise<PatchOutcome> {
   const members = planned.filter(({ role }) => role === "database" || role === "witness");
-  let outcome = await runPatchRollout(planned, rebootPolicy, await actions.queryClusterHealth(), actions, signal);
+  let outcome = await runPatchRollout(planned, rebootPolicy, await waitForHealthyCluster(actions), actions, signal);
   let previous = describeRestarts(members);
   while (previous !== "" && !outcome.stopped) {
     const round: PlannedPatch[] = [];
@@ -36,7 +36,7 @@ export async function patchInRounds(
       return { ...outcome, stopped: { why: `these servers have restarted, but still need to:\n${restarts}` } };
     previous = restarts;
     actions.log(`another round of restarts follows:\n${restarts.replace(/^/gm, "  ")}`);
-    const next = await runPatchRollout(round, "never", await actions.queryClusterHealth(), actions, signal);
+    const next = await runPatchRollout(round, "never", await waitForHealthyCluster(actions), actions, signal);
     const done = [...new Set([...outcome.done, ...next.done])];
     outcome = {
       ...next,

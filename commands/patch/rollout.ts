@@ -166,9 +166,9 @@ async function patchServer(
 /**
  * Polls until the cluster is healthy, because health checks and peers take a few seconds to notice a server's return.
  */
-function waitForHealthyCluster(
+export function waitForHealthyCluster(
   actions: PatchActions,
-  { clusterHealthy }: PatchTimeouts,
+  { clusterHealthy } = DEFAULT_PATCH_TIMEOUTS,
 ): Promise<ClusterHealthDuringPatch> {
   const isHealthy = ({ problems }: ClusterHealthDuringPatch) => problems.length === 0;
   return pollFor(actions.queryClusterHealth, isHealthy, clusterHealthy, 500);

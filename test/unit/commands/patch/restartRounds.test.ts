@@ -11,8 +11,10 @@ async function patchDatabases(...steps: string[]) {
     const step = steps[runs.filter((each) => each.startsWith(id)).length];
     return parseServerUpdateStatus(`boot 1\n${step ? `restart ${step}\n` : ""}end`);
   };
+  let healthChecks = 0;
   const actions: RestartActions = {
-    queryClusterHealth: () => Promise.resolve({ problems: [] }),
+    // The check before the second round meets a passing problem.
+    queryClusterHealth: () => Promise.resolve({ problems: ++healthChecks === 4 ? ["a health check was late"] : [] }),
     queryUpdateStatus: ({ id }) => Promise.resolve(look(id)),
     run: ({ id }, reboot) => {
       runs.push(`${id} ${reboot}`);
