@@ -10,6 +10,7 @@ import { assignDbMigrationServers } from "../core/tiers/app/diff/releases.ts";
 import { withSecretVersions } from "../core/diff/rootSecret.ts";
 import { deployedLayout } from "../core/diff/deployedLayout.ts";
 import { checkNewGroupDatabases } from "../core/tiers/database/diff/groupDatabases.ts";
+import { keepDatabaseShares } from "../core/tiers/database/diff/keepDatabaseShares.ts";
 import { checkApplicationDataProtection } from "../core/config/dataProtection.ts";
 import { getStackFilePath, readOtherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles.ts";
 import { readProjectFile, readStackFile } from "../core/config/readStackFile.ts";
@@ -72,7 +73,10 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
 
   const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed, secrets);
   const completePlan = (base: Plan): Plan =>
-    assignDbMigrationServers(addReleasePathsToPlan(withSecretVersions(base, secrets, deployed), releases), deployed);
+    assignDbMigrationServers(
+      addReleasePathsToPlan(withSecretVersions(keepDatabaseShares(base, deployed), secrets, deployed), releases),
+      deployed,
+    );
   const plan = completePlan(loaded.plan);
   const replan = (allocated: DeployedFrontNetwork): Plan => {
     const layout = deployedLayout({ ...deployed, routed: { ...deployed.routed, ...allocated } });

@@ -16,6 +16,7 @@ import { checkDiff } from "../../core/diff/checkDiff.ts";
 import { checkFirstIpv6Ports } from "../../core/hosts/diff/checkHosts.ts";
 import { describeTlsChange } from "../../core/tiers/database/diff/tls.ts";
 import { describeCertificateChanges } from "../../core/diff/secretChanges.ts";
+import { keepDatabaseShares } from "../../core/tiers/database/diff/keepDatabaseShares.ts";
 import { assignDbMigrationServers } from "../../core/tiers/app/diff/releases.ts";
 import { describeScriptUpgrade } from "../../core/diff/scriptVersions.ts";
 import { summarizeDiff } from "../../core/diff/summarizeDiff.ts";
@@ -103,7 +104,10 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const emptyState = { servers: [], releases: {}, uploadedReleases: {}, configs: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
   const releaseInfo = await readReleases(spec, basePlan, folder, state);
-  const plan = assignDbMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);
+  const plan = assignDbMigrationServers(
+    addReleasePathsToPlan(keepDatabaseShares(basePlan, state), releaseInfo.releases),
+    state,
+  );
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
   const otherStacks = planTenants(options.fileOnly || args ? [] : readOtherStackFiles(folder, stack));
   const inUse = typeof deployed === "string" ? NO_DEPLOYED_ADDRESSES : addressesInUse(deployed);
