@@ -24,6 +24,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   exec: "Run a command or console in the application's environment",
   logs: "Show or follow the application's logs from all servers of a group",
   server: "Take servers out of rotation, or put them back",
+  maintenance: "Show visitors a service's maintenance page, or serve them again",
   deploy: "Deploy a release with a deploy key, without Pulumi",
   rebuild: "Build the running release again, with the current variables",
   release: "List application releases, or switch to another one",

@@ -11,6 +11,7 @@ import {
 } from "./status.ts";
 import { formatAlerts } from "../alerts/formatAlerts.ts";
 import { describeRecoveryGap } from "../backup/recoveryGaps.ts";
+import { describeMaintenance } from "../verify/checks/maintenance.ts";
 
 /** Formats the output of `ha-cluster status`. */
 export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {
@@ -35,6 +36,10 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
   const isComplete = unreachable.length === 0;
   const noHolder = isComplete ? "NO HOLDER" : "no reachable holder";
   const sections = [
+    formatStatusSection(
+      "Services in maintenance",
+      (status.maintenance ?? []).map((each) => [each.service, describeMaintenance(each)]),
+    ),
     formatStatusSection(
       "VIPs",
       vips.map(({ address, floatingIp, holders }) => [

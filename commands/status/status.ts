@@ -13,6 +13,7 @@ import { parseRecoveryGaps, type RecoveryGap } from "../backup/recoveryGaps.ts";
 import { checkAcmeCertificates } from "../verify/checks/acme.ts";
 import { getCertificateExpiries } from "../verify/checks/certificates.ts";
 import { checkDaemons, SYSTEMD_ACTIVE_STATE } from "../verify/checks/daemons.ts";
+import { listServicesInMaintenance, type ServiceMaintenance } from "../verify/checks/maintenance.ts";
 import { checkNfsMount, checkStorage } from "../verify/checks/storage.ts";
 import { getLastTestRestores } from "../verify/checks/testRestores.ts";
 import { type InspectedServer, isMaster } from "../verify/checks/vrrp.ts";
@@ -27,6 +28,8 @@ export interface ClusterStatus {
   servers: ClusterServerStatus[];
   /** The operation that holds the lock, if any. */
   operation?: Omit<LockHolder, "id">;
+  /** Absent if no service is in maintenance. */
+  maintenance?: ServiceMaintenance[];
   /** Each VIP with the reachable load balancers that hold it. There should be exactly one. */
   vips: { address: string; floatingIp?: string; holders: string[] }[];
   /** The load balancer that `backends` and the database writer were read from: the active one, if it is reachable. */
@@ -116,9 +119,11 @@ export function summarizeStatus(
     .map(({ facts }) => parseLockHolder(facts.runtimeStatusFiles.get("operation")))
     .find(Boolean);
   const workers = listWorkerStatuses(inspections);
+  const maintenance = listServicesInMaintenance(machines, inspections);
   return {
     servers: listServerStatuses(machines, inspections),
     ...(holder && { operation: { command: holder.command, who: holder.who, since: holder.since } }),
+    ...(maintenance.length > 0 && { maintenance }),
     vips: [...new Set(vips)].map((address) => ({
       address,
       ...(address in floatingIps && { floatingIp: floatingIps[address] }),

@@ -30,6 +30,7 @@ import {
   isStepCreatingMissingPort,
   listUrnsWithPortFindings,
 } from "./checks/ports.ts";
+import { checkMaintenance, listServicesInMaintenance } from "./checks/maintenance.ts";
 import { checkDrainedServers } from "./checks/drained.ts";
 import {
   checkBackends,
@@ -227,6 +228,9 @@ export function evaluateObservations(
   );
   const copies = listDatabaseReplicaStates(deployed, inspectedServers);
   const storage = summarizeStorageCluster(machines, configured);
+  const maintenance = listServicesInMaintenance(machines, balancers);
+  // Other checks report the other causes of a 503: a backend without servers, and an application that fails.
+  const urlProbes = observations.urlProbes.filter(({ status }) => status !== 503 || maintenance.length === 0);
   const reportedUrns = new Set([
     ...(ports ? listUrnsWithPortFindings(machines, ports) : []),
     ...machines.flatMap(({ name, server }) =>
@@ -276,7 +280,8 @@ export function evaluateObservations(
     ...checkOutdatedServerScripts(inspectedServers, deployed.scripts),
     ...checkCertificates(machines, now),
     ...checkAcmeCertificates(balancers, now),
-    ...checkUrlResponses(observations.urlProbes, deployed),
+    ...checkMaintenance(maintenance),
+    ...checkUrlResponses(urlProbes, deployed),
     ...checkVipPorts(observations.vipPorts ?? []),
     ...(deployed.urls === undefined ? [createMissingUrlsFinding()] : []),
     ...checkOrReportError("cloud", "cloud", "resources", observations.drift, (steps) =>

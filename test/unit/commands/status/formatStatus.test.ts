@@ -46,6 +46,23 @@ test("shows the VIP holder, backends, database roles, certificates and last back
   assert.match(text, /Last backup\n {2}database +2026-12-01 10:00 UTC, 2\.0 hours ago\n {2}database blog +none yet$/);
 });
 
+test("status and verify show a service in maintenance by its newest record, and expect its 503", () => {
+  const seen = observe();
+  const record = { service: "web", isOn: true, at: NOW.getTime() / 1000, who: "ann" };
+  getServerFacts(seen, MASTER).maintenance = [{ ...record, isOn: false, at: record.at - 1 }];
+  assert.equal(summarize(seen).maintenance, undefined);
+  getServerFacts(seen, "dev-lb-dc2").maintenance = [record];
+  assert.deepEqual(summarize(seen).maintenance, [{ service: "web", since: "2026-12-01T12:00:00Z", who: "ann" }]);
+  assert.match(screen(seen), /maintenance\n +web .*ann/);
+  seen.urlProbes[0]!.status = 503;
+  assert.deepEqual(
+    evaluateObservations(CLUSTER, seen, NOW).flatMap(({ check, where, severity }) =>
+      check === "outside" ? [[where, severity]] : [],
+    ),
+    [["web", "warning"]],
+  );
+});
+
 test("status and verify report ACME problems, with the earliest expiry on any load balancer", () => {
   const seen = observe();
   const setAcme = (server: string, state: string, days: number, rest: string): void => {
