@@ -7,6 +7,7 @@
 use strict;
 use List::Util qw(max min);
 use POSIX qw(WNOHANG);
+require("syscall.ph"); # both databases depend on the package that has it
 require($0 =~ s|[^/]*$|elected-pings.pl|r);
 
 my $REPORT = "ha-cluster disk"; # protocol token; followed by "ROOM RESERVE ALARMS SERVES"
@@ -41,7 +42,9 @@ sub grow_ballast {
 }
 
 sub measure_disk {
-    my ($block, $blocks, $available) = split(" ", `stat -f -c '%S %b %a' $ENV{FOLDER}/`) or die "cannot measure $ENV{FOLDER}\n";
+    my ($path, $statfs) = ("$ENV{FOLDER}/", "\0" x 256);
+    syscall(SYS_statfs(), $path, $statfs) == 0 or die "cannot measure $path: $!\n";
+    my ($blocks, $available, $block) = (unpack("Q10", $statfs))[2, 4, 9];
     my $was_exhausted = defined($free) && $free < $EXHAUSTED;
     $free = $available * $block >> 20;
     my $reserve = $own{reserve} = $ENV{RESERVE} // min(5120, max(768, int(($blocks * $block >> 20) / 20)));
@@ -62,7 +65,13 @@ sub measure_disk {
     ping("$REPORT @own{qw(room reserve alarms serves)}", @PEERS);
 }
 
+sub is_near_reserve { $_[0]{room} < 2 * $_[0]{reserve} + 1024 }
+
+# While every disk has plenty of room, five rounds pass at once, which saves CPU time.
 sub hear_peers {
+    my $rounds = $round % 5 || %running || grep({ is_near_reserve($_) } \%own, values(%peers)) ? 1 : 5;
+    local $main::ROUND = $rounds / $SECOND;
+    $round += $rounds - 1;
     my (undef, $told) = round();
     for (keys(%$told)) {
         my ($name, @values) = /^(\S+) $REPORT (\d+) (\d+) (\d+) ([01])$/ or next;
@@ -136,7 +145,7 @@ sub publish {
 }
 
 for (; is_current(); $round++) {
-    measure_disk() if $round % 5 == 0 || $own{room} < 2 * $own{reserve} + 1024;
+    measure_disk() if $round % 5 == 0 || is_near_reserve(\%own);
     publish("reserve-mib" => $own{reserve});
     reap_actions();
     enforce_reserve();
