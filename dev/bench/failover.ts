@@ -1,5 +1,5 @@
 import "../harness/isolateEnvironment.ts";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -13,6 +13,7 @@ import { computeDrillMetrics, measureRecoveryMs } from "../../commands/drill/fig
 import { checkFailoverGuarantees, computeVrrpFailoverLimitMs } from "../../commands/drill/guarantees.ts";
 import { Stack } from "../../clients/pulumi/stack.ts";
 import { formatFailoverTable, type FaultRunResult } from "./failoverTable.ts";
+import { benchmarkSickServers, listSickCases } from "./sick/main.ts";
 import { toJson } from "./toJson.ts";
 import { findDataServiceUnderTest } from "../../commands/drill/writes.ts";
 
@@ -25,7 +26,9 @@ Exits with 1 if a run misses a time limit or another guarantee in docs/drills.md
   --of TIER          the target of the writer faults: database (default), storage or a store
   --hold SECONDS     least duration of each fault (default: 10)
   --rate N           new connections per second to each address (default: 10)
-  --records DIR      also save the raw observations of each run to DIR, as JSON`;
+  --records DIR      also save the raw observations of each run to DIR, as JSON
+  --sick ENGINE      instead, build a PHP site with galera or postgresql, and make one server at a time sick.
+                     Takes --runs and --fault, and empties the lab's project "test"`;
 
 const STACK_FILE = join(ROOT, "Pulumi.dev.yaml");
 
@@ -34,7 +37,8 @@ async function main(): Promise<void> {
     options: {
       runs: { type: "string", default: "3" },
       advert: { type: "string" },
-      fault: { type: "string", default: faults.map(({ name }) => name).join() },
+      fault: { type: "string" },
+      sick: { type: "string" },
       of: { type: "string", default: "database" },
       hold: { type: "string", default: "10" },
       rate: { type: "string", default: "10" },
@@ -46,7 +50,8 @@ async function main(): Promise<void> {
     console.log(USAGE);
     return;
   }
-  const names = values.fault.split(",").map((name) => faultByName(name).name);
+  if (values.sick !== undefined) return runSickBenchmark(values.sick, values.fault?.split(","), Number(values.runs));
+  const names = (values.fault?.split(",").map(faultByName) ?? faults).map(({ name }) => name);
   const lab = new Lab("dev");
   const folder = mkdtempSync(join(tmpdir(), "ha-cluster-failover-"));
   const options = { name: "dev", state: getLabStackStateFolder("dev"), passphrase: LAB_PASSPHRASE };
@@ -68,6 +73,15 @@ async function main(): Promise<void> {
     if (values.advert !== undefined) await (await Stack.open({ ...options, environment })).up();
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+async function runSickBenchmark(engine: string, selected: string[] | undefined, runs: number): Promise<void> {
+  const all = listSickCases(engine);
+  if (selected?.some((name) => !all.includes(name))) throw new Error(`--fault accepts: ${all.join(", ")}`);
+  using folder = mkdtempDisposableSync(join(tmpdir(), "ha-cluster-failover-"));
+  const missed = await benchmarkSickServers(engine, selected ?? all, { runs, folder: folder.path });
+  for (const line of missed) console.error(`FAILED  ${line}`);
+  if (missed.length > 0) process.exitCode = 1;
 }
 
 interface FaultBenchmarkOptions {
