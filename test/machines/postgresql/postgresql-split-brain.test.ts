@@ -3,9 +3,10 @@ import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../../clients/process/poll.ts";
+import { TLS_FOLDER } from "../../../core/tiers/database/postgresql/postgresqlFiles.ts";
 import { FAULT_ROUNDS } from "../../support/faultRounds.ts";
 import { type AcknowledgedWrite, findLostWrites, findSplitBrainWrites } from "../../support/split-brain/checker.ts";
-import { chooseFaults, type TimedFault } from "../../support/split-brain/faults.ts";
+import { chooseFaults, type Fault } from "../../support/split-brain/faults.ts";
 import { ALL_NODES, otherNodes } from "../harness/database-faults.ts";
 import { PostgresCluster } from "../harness/postgresql.ts";
 import { Site } from "../harness/site.ts";
@@ -15,12 +16,14 @@ const WORKLOAD = readFileSync(new URL("../../support/split-brain/workload.py", i
 
 let site: Site;
 let cluster: PostgresCluster;
+let primary: number;
 
 before(async () => {
   site = Site.open();
   cluster = await PostgresCluster.build(site);
   assert.equal(await cluster.query("CREATE TABLE writes (id bigint)"), "");
   await cluster.balancer.run("cat >/run/workload.py", WORKLOAD.toString());
+  primary = await cluster.waitForWriter();
 });
 after(() => site.close());
 
@@ -36,7 +39,7 @@ async function dropPackets(at: number, table: string, rules: { input?: string; o
 }
 
 /** Injects a fault, and returns the function that ends it. Clients reach every server that is not frozen. */
-async function inject(fault: TimedFault["fault"], primary: number, table: string): Promise<() => Promise<unknown>> {
+async function inject(fault: Fault, table: string): Promise<() => Promise<unknown>> {
   const at = (primary + (fault.kind === "cut link" ? fault.link.to : fault.server)) % 3;
   const others = fault.kind === "cut link" ? [(primary + fault.link.from) % 3] : otherNodes(at);
   const addresses = `{ ${others.map((each) => cluster.address(each)).join()} }`;
@@ -61,6 +64,17 @@ async function inject(fault: TimedFault["fault"], primary: number, table: string
   }
 }
 
+/** Waits until a standby's etcd has a leader key that matches `pattern`, or until the key would have expired. */
+async function watchLeaderKey(standby: number, pattern: string): Promise<string> {
+  const url = `https://${cluster.address(standby)}:2379/v2/keys/service/${cluster.plan.database!.name}/leader`;
+  const curl = `curl -sN -m 1 --rate 10/s --cacert ${TLS_FOLDER}/ca.pem --cert ${TLS_FOLDER}/node.pem`;
+  const script = `grep -m 1 -E '${pattern}' <(exec timeout 24 ${curl} '${url}?[1-999]'); kill $!`;
+  return (await cluster.servers[standby]!.run("bash", script)).stdout;
+}
+
+const matchKeyOf = (at: number): string =>
+  `"value":"${cluster.plan.database!.nodes.find(({ address }) => address === cluster.address(at))!.name}"`;
+
 /** Runs the workload around `disrupt`, and returns the writes that were acknowledged. */
 async function recordWrites(disrupt: () => Promise<unknown>): Promise<AcknowledgedWrite[]> {
   const addresses = ALL_NODES.map((at) => cluster.address(at)).join(" ");
@@ -75,8 +89,8 @@ async function recordWrites(disrupt: () => Promise<unknown>): Promise<Acknowledg
   try {
     await waitForWrites();
     await disrupt();
-    await cluster.waitForWriter();
     await waitForWrites();
+    primary = await cluster.waitForWriter();
   } finally {
     await cluster.balancer.output("touch /run/stop");
   }
@@ -92,14 +106,12 @@ async function assertConsistent(history: AcknowledgedWrite[]): Promise<void> {
 }
 
 test("no write is lost when a primary without Patroni keeps replicating to a standby that is slow to follow", async () => {
-  const primary = await cluster.waitForWriter();
+  const [loser, winner] = otherNodes(primary) as [number, number];
+  // Nothing is written until the election is over, so the positions are equal. The loser cannot see the result.
+  await cluster.signal(primary, "patroni", "STOP");
+  const reconnect = await dropPackets(loser, "election", { output: "meta skuid postgres tcp dport 2379" });
+  await until("an election", () => watchLeaderKey(winner, matchKeyOf(winner)), Boolean, { seconds: 120 });
   const history = await recordWrites(async () => {
-    await cluster.signal(primary, "patroni", "STOP");
-    // The winner compares positions with the other standby through Patroni's API, while that one cannot see the result.
-    const loser = otherNodes(primary)[0]!;
-    const reconnect = await dropPackets(loser, "election", { output: "meta skuid postgres tcp dport 2379" });
-    const readLog = () => on(otherNodes(primary)[1]!, "journalctl -q -o cat -u patroni --since -5s");
-    await until("an election", readLog, (log) => /promoted self|not the healthiest/.test(log), { seconds: 120 });
     await sleep(4000);
     await reconnect();
     await cluster.waitForWriter(otherNodes(primary));
@@ -110,19 +122,30 @@ test("no write is lost when a primary without Patroni keeps replicating to a sta
 
 for (let seed = FIRST_SEED; seed < FIRST_SEED + FAULT_ROUNDS; seed++)
   test(`no acknowledged write is lost, and two servers never both acknowledge (seed ${seed})`, async (t) => {
-    const faults = await chooseFaults(seed);
-    const primary = await cluster.waitForWriter();
-    t.diagnostic(JSON.stringify(faults));
-    const history = await recordWrites(() =>
-      Promise.all(
-        faults.map(async ({ fault, startsAfter, lasts }, index) => {
+    const { first, others } = await chooseFaults(seed);
+    t.diagnostic(JSON.stringify({ first, others }));
+    const history = await recordWrites(async () => {
+      const standbys = otherNodes(primary);
+      const healFirst = await inject(first.fault, "first");
+      const lostKey = ['"errorCode":100', ...standbys.map(matchKeyOf)].join("|");
+      const election = first.waitsForElection && Promise.race(standbys.map((at) => watchLeaderKey(at, lostKey)));
+      const endFirst = async () => {
+        await election;
+        await sleep(first.lasts);
+        await healFirst();
+      };
+      await Promise.all([
+        endFirst(),
+        ...others.map(async ({ fault, waitsForElection, startsAfter, lasts }, index) => {
+          if (waitsForElection) await election;
           await sleep(startsAfter);
-          const heal = await inject(fault, primary, `fault${index}`);
+          const heal = await inject(fault, `other${index}`);
           await sleep(lasts);
           await heal();
         }),
-      ),
-    );
-    t.diagnostic(`${history.length} writes on ${new Set(history.map(({ timeline }) => timeline)).size} timelines`);
+      ]);
+    });
+    const count = (key: "server" | "timeline") => new Set(history.map((write) => write[key])).size;
+    t.diagnostic(`${history.length} writes on ${count("server")} servers and ${count("timeline")} timelines`);
     await assertConsistent(history);
   });

@@ -16,18 +16,36 @@ const fault = fc.oneof(
 const milliseconds = (...seconds: number[]) =>
   fc.tuple(fc.constantFrom(...seconds), fc.nat(999)).map(([whole, part]) => whole * 1000 + part);
 
-/** Most durations end in the middle of an early failover. The longest outlast the leader key. */
-const timedFault = fc.record({
-  fault,
-  startsAfter: milliseconds(0, 0, 2, 4),
-  lasts: milliseconds(2, 3, 4, 5, 6, 9, 15, 24),
+/** Each of these costs the primary its leader key. */
+const primaryFault = fault.filter(
+  (each) => each.kind !== "cut link" && each.server === 0 && !("daemon" in each && each.daemon === "etcd"),
+);
+
+/**
+ * The first fault hits the primary. It usually ends `lasts` after the primary has lost its key, in the middle of the
+ * failover. The others begin around either moment, and the longest outlast a leader key.
+ */
+const round = fc.record({
+  first: fc.record({
+    fault: primaryFault,
+    waitsForElection: fc.constantFrom(true, true, true, true, true, false),
+    lasts: milliseconds(0, 0, 1, 2, 3, 5),
+  }),
+  others: fc.array(
+    fc.record({
+      fault,
+      waitsForElection: fc.boolean(),
+      startsAfter: milliseconds(0, 0, 0, 2),
+      lasts: milliseconds(2, 3, 4, 5, 6, 9, 15, 24),
+    }),
+    { maxLength: 2 },
+  ),
 });
 
-export type TimedFault = Awaited<ReturnType<typeof chooseFaults>>[number];
+export type Fault = Awaited<ReturnType<typeof chooseFaults>>["first"]["fault"];
 
 /** Returns the overlapping faults of one round. The same seed always gives the same faults. */
 export async function chooseFaults(seed: number) {
-  const round = fc.array(timedFault, { minLength: 1, maxLength: 3 });
   // Neighboring seeds begin with similar values.
   return (await fc.sample(round, { seed, numRuns: 10 })).at(-1)!;
 }
