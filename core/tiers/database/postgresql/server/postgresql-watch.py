@@ -5,6 +5,7 @@ A standby releases the leader key of a primary whose server is gone. A primary t
 started, this script runs no program and needs no file. Its variables come from its unit; see postgresqlFiles.ts.
 """
 
+import json
 import os
 import select
 import signal
@@ -17,7 +18,7 @@ from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 import psycopg2
-from patroni_keys import CONFIG, CONFIG_FILE, NAME, READY, SILENT, Etcd, parse_addresses, parse_cluster
+from patroni_keys import CONFIG, CONFIG_FILE, NAME, READY, SILENT, Etcd, Key, parse_addresses, parse_cluster, parse_json
 from patroni_rules import may_give_way, may_release_key
 
 STANDBY_COUNT = int(os.environ["STANDBYS"])
@@ -67,6 +68,14 @@ def kill_patroni_and_postgresql() -> None:
         with suppress(OSError):
             if "/patroni.service\n" in cgroup.read_text():
                 os.kill(int(cgroup.parent.name), signal.SIGKILL)
+
+
+def withdraw_api_url(etcd: Etcd, keys: dict[str, Key], name: str) -> None:
+    """Each standby would wait 2 s for that server's status before the election. A running Patroni restores its URL."""
+    key = f"members/{name}"
+    member = parse_json(keys, key)
+    if member.pop("api_url", None):
+        etcd.request("PUT", key, value=json.dumps(member), ttl=int(STALL_SECONDS), prevIndex=keys[key].revision)
 
 
 class Watch:
@@ -150,8 +159,12 @@ class Watch:
                     silent_seconds = 0
                 elif silent_seconds >= SILENCE_SECONDS:
                     etcd.request("PUT", SILENT + NAME, value=renewal, ttl=2)
-                    cluster = parse_cluster(etcd.read_keys())
-                    if may_release_key(cluster) and etcd.request("DELETE", "leader", prevIndex=cluster.renewal):
+                    keys = etcd.read_keys()
+                    cluster = parse_cluster(keys)
+                    if not may_release_key(cluster):
+                        continue
+                    withdraw_api_url(etcd, keys, str(cluster.leader))
+                    if etcd.request("DELETE", "leader", prevIndex=cluster.renewal):
                         print(f"<4>No standby can connect to the primary {cluster.leader}. Released its leader key.")
 
 
