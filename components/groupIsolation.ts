@@ -10,6 +10,13 @@ import { canRegisterHooks, type PrerequisiteResources } from "./context.ts";
  */
 const MAX_IDLE_SECONDS = 60;
 
+const leaving = Promise.withResolvers<true>();
+
+/** Lets Pulumi report the delayed failures now, because the program is about to exit. */
+export function stopDelayingFailures(): void {
+  leaving.resolve(true);
+}
+
 interface TrackedServer {
   node: PlannedAppServer;
   dependencies: PrerequisiteResources;
@@ -34,34 +41,28 @@ export class GroupIsolation {
 
   constructor(name: string) {
     if (!canRegisterHooks()) return;
-    const recordEnd = ({ urn }: { urn: string }): void => {
-      this.running.delete(urn);
-      this.lastActivityMs = Date.now();
-    };
     const started = [new pulumi.ResourceHook(`${name}-step-started`, ({ urn }) => void this.running.add(urn))];
-    const ended = [new pulumi.ResourceHook(`${name}-step-ended`, recordEnd)];
     const failed = new pulumi.ErrorHook(`${name}-step-failed`, async (step) => {
-      recordEnd(step);
+      this.recordEnd(step.urn);
       await this.delayFailure(step.name);
       return false; // no retry
     });
-    this.hooks = {
-      beforeCreate: started,
-      beforeUpdate: started,
-      afterCreate: ended,
-      afterUpdate: ended,
-      onError: [failed],
-    };
+    this.hooks = { beforeCreate: started, beforeUpdate: started, onError: [failed] };
+  }
+
+  private recordEnd(urn: string): void {
+    this.running.delete(urn);
+    this.lastActivityMs = Date.now();
   }
 
   /** Adds the step hooks to a resource. Apply it to the whole cluster, because a group may wait for any resource. */
-  readonly addHooks: pulumi.ResourceTransformation = ({ resource, props, opts }) =>
-    resource instanceof pulumi.CustomResource
-      ? {
-          props,
-          opts: { ...opts, hooks: pulumi.mergeOptions({ hooks: { ...this.hooks } }, { hooks: opts.hooks }).hooks },
-        }
-      : undefined;
+  readonly addHooks: pulumi.ResourceTransformation = ({ resource, props, opts }) => {
+    if (!(resource instanceof pulumi.CustomResource)) return undefined;
+    // An after hook would fail a step that succeeds after Ctrl-C. The URN exists once the constructor has returned.
+    queueMicrotask(() => resource.urn.apply((urn) => this.recordEnd(urn)));
+    const { hooks } = pulumi.mergeOptions({ hooks: { ...this.hooks } }, { hooks: opts.hooks });
+    return { props, opts: { ...opts, hooks } };
+  };
 
   /**
    * Declares an application server. Its dependencies on other chains are replaced with the promise `turn`, which also
@@ -111,7 +112,7 @@ export class GroupIsolation {
       `appServers.${node.group}: the rollout stopped at ${node.id}. The error is reported after the other groups have finished`,
     );
     const finished = Promise.all(servers.map(({ settled }) => settled));
-    while (!(await Promise.race([finished, sleep(1000)])))
+    while (!(await Promise.race([finished, leaving.promise, sleep(1000)])))
       if (this.running.size === 0 && Date.now() - this.lastActivityMs > MAX_IDLE_SECONDS * 1000) return;
   }
 }

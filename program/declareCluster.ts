@@ -26,6 +26,7 @@ import { describeReleaseChanges } from "../core/tiers/app/release.ts";
 import { checkFlavorsExist } from "./checks/flavors.ts";
 import { guardReplacements } from "./cloud/guardReplacements.ts";
 import { keepRetiredFlavors } from "./cloud/retiredFlavors.ts";
+import { watchSteps } from "./ending/runEnding.ts";
 import type { LoadedStack } from "./loadStack.ts";
 import type { RunOptions } from "./options.ts";
 import type { ChangeReadyToDeploy } from "./prepareCloud.ts";
@@ -78,6 +79,7 @@ export function declareCluster(
   };
   if (!options.isTargetedRun) begun.untouched = listUntouchedServers(plan, change, deployed, begun, nodeFiles);
   const transformations = [
+    watchSteps([...listServers(plan), ...deployed.servers]),
     guardReplacements(change.irreplaceable, options.openCloudSession, async ({ kind, server }) => {
       const lost = listServers(plan).filter(({ id }) => kind === "server" && id === server);
       failOnProblems(await checkFlavorsExist(lost));
