@@ -2,7 +2,6 @@ import type { DeployedCluster, DeployedMachine } from "../../clients/pulumi/depl
 import { buildShowDatabaseWriterCommand } from "../../clients/ssh/balancers/haproxyStats.ts";
 import { holdsVip } from "../../clients/ssh/balancers/vipHolders.ts";
 import { type LockHolder, parseLockHolder } from "../../clients/ssh/lock/lockSession.ts";
-import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import type { Role } from "../../core/plan/servers.ts";
 import { ServerFiles, filesOf } from "../../core/state/ServerFiles.ts";
 import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
@@ -18,7 +17,7 @@ import { checkNfsMount, checkStorage } from "../verify/checks/storage.ts";
 import { getLastTestRestores } from "../verify/checks/testRestores.ts";
 import { type InspectedServer, isMaster } from "../verify/checks/vrrp.ts";
 import { checkWorkers, listWorkerStatuses, type WorkerStatus } from "../verify/checks/jobsAndWorkers.ts";
-import { inspectServers, type UnreachableServer } from "../verify/gather/machine.ts";
+import { type InspectionSsh, inspectServers, type UnreachableServer } from "../verify/gather/machine.ts";
 import { formatDrbdState, summarizeStorageCluster } from "../verify/storageCluster.ts";
 
 /** The output of `ha-cluster status --json`, documented in docs/status.md. */
@@ -94,7 +93,7 @@ export interface StatusObservations {
 const DAY_MS = 86_400_000;
 
 /** Inspects all servers over SSH. Unlike `verify`, it neither queries the cloud nor runs a Pulumi preview. */
-export async function gatherStatus(fleet: SshClient, deployed: DeployedCluster): Promise<ClusterStatus> {
+export async function gatherStatus(fleet: InspectionSsh, deployed: DeployedCluster): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
   const observations = await inspectServers(fleet, provisioned, "status");
   const [reporter, backend] = [chooseBalancerToQuery(observations.inspections), getDatabaseBackendName(deployed)];

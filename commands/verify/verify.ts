@@ -2,9 +2,10 @@ import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import { compareStrings } from "../../core/base/collections.ts";
 import { checkAcmeCertificates } from "./checks/acme.ts";
 import { interruptSignal } from "../../clients/process/interruption.ts";
-import type { Stack } from "../../clients/pulumi/stack.ts";
+import { exportStackState, type Stack } from "../../clients/pulumi/stack.ts";
 import { WrongCloudError } from "../recover/decide.ts";
 import { listPendingRecoverySteps } from "../recover/advice.ts";
+import { type CloudInventory, readInventory } from "../recover/inventory.ts";
 import { checkBackups } from "./checks/backups.ts";
 import { checkJobConnections, checkLastJobRuns, checkSingletonWorkers, checkWorkers } from "./checks/jobsAndWorkers.ts";
 import { checkPages, checkUrlResponses, checkVipPorts, findCertificateForUrl } from "./checks/endpoints.ts";
@@ -59,12 +60,11 @@ import {
   SERVER_FINDING_SUBJECT,
   PULUMI_STATE_FINDING_SUBJECT,
 } from "./finding.ts";
-import { openCloudSessionForStack } from "../../clients/openstack/session.ts";
+import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session.ts";
 import {
   type DeployedCluster,
   parseDeployedCluster,
   openSshToDeployedServers,
-  exportStackState,
   parseStateResources,
 } from "../../clients/pulumi/deployed.ts";
 import { readPendingChanges, type PreviewStep } from "../../clients/pulumi/previewSteps.ts";
@@ -134,8 +134,10 @@ async function observeCluster(
   const direct = await Promise.all(urls.map((url) => probeUrl(url, findSniName(url, deployed))));
   const vipPorts = await probeVipPorts(fleet, machines);
   const inspection = inspectServers(fleet, provisioned);
-  const cloudQueries = cloud.used ? queryCloudResources(stack, deployed, exported) : undefined;
-  const rules = Promise.resolve(cloudQueries).then((facts) => getListUnlessError(facts?.rules));
+  const session = cloud.used ? openCloudSessionForStack(stack, deployed) : undefined;
+  const inventory = session?.then(readInventory);
+  const cloudQueries = session && queryCloudResources(session, inventory!, deployed, exported);
+  const resources = parseStateResources(exported);
   const [first, urlProbes, drift, cloudFacts, pendingSteps] = await Promise.all([
     inspection,
     Promise.all(
@@ -145,7 +147,9 @@ async function observeCluster(
         return backup === undefined ? answer : probeUrlFromBalancer(fleet, backup, url, findSniName(url, deployed));
       }),
     ),
-    resolveToValueOrError(readCloudDrift(stack, parseStateResources(exported), rules)),
+    resolveToValueOrError(
+      Promise.resolve(inventory?.catch(() => undefined)).then((listed) => readCloudDrift(stack, resources, listed)),
+    ),
     cloudQueries,
     preview,
   ]);
@@ -163,11 +167,12 @@ function findStandbyLoadBalancer(inspectedServers: readonly InspectedServer[]): 
 }
 
 async function queryCloudResources(
-  stack: Stack,
+  login: Promise<CloudSession>,
+  inventory: Promise<CloudInventory>,
   deployed: DeployedCluster,
   exported: string,
 ): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "serverGroups" | "volumes" | "unknown">> {
-  const session = await resolveToValueOrError(openCloudSessionForStack(stack, deployed));
+  const session = await resolveToValueOrError(login);
   if (session instanceof Error) return { rules: session, servers: session, ports: session, unknown: session };
   const { machines, cloud } = deployed;
   const neutron = new Neutron(session);
@@ -183,7 +188,7 @@ async function queryCloudResources(
       ),
     ),
     resolveToValueOrError(nova.findServerGroups([...new Set(machines.flatMap((each) => each.serverGroup ?? []))])),
-    resolveToValueOrError(listPendingRecoverySteps(session, exported)),
+    resolveToValueOrError(inventory.then((listed) => listPendingRecoverySteps(listed, exported))),
   ]);
   const hasBootVolumes = getListUnlessError(servers)?.some(
     ({ metadata = {} }) => BOOT_VOLUME_METADATA_KEYS.settings in metadata,
