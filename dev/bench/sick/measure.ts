@@ -16,10 +16,11 @@ const medianTime = (attempts: RequestAttempt[]): number =>
   computeMinMedianMax(attempts.map(({ milliseconds }) => milliseconds)).median;
 
 /** An outage that outlasts the visits is measured up to their end. */
-export function computePageFigures(attempts: RequestAttempt[], startedAt: number): PageFigures {
+function computePageFigures(attempts: RequestAttempt[], startedAt: number): PageFigures {
   const during = attempts.filter((each) => endOf(each) >= startedAt);
-  const successes = during.filter(({ ok }) => ok).map(endOf);
-  const times = [startedAt, ...successes, Math.max(...during.map(({ at }) => at))].sort((a, b) => a - b);
+  const lastSentAt = Math.max(...during.map(({ at }) => at));
+  const successes = during.filter((each) => each.ok && endOf(each) < lastSentAt).map(endOf);
+  const times = [startedAt, ...successes, lastSentAt].sort((a, b) => a - b);
   const troubled = during.filter(({ ok, milliseconds }) => !ok || milliseconds > 1000);
   return {
     pause: Math.max(...times.slice(1).map((time, index) => time - times[index]!)) / 1000,
