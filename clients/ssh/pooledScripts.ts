@@ -1,7 +1,7 @@
 import { errorMessage } from "../../core/base/format.ts";
 import { quoteForShell } from "../../core/base/shell.ts";
 import type { ExecResult } from "../process/exec.ts";
-import type { SshScriptOptions } from "./sshClient.ts";
+import { SSH_FAILURE_EXIT_CODE, type SshScriptOptions } from "./sshClient.ts";
 import { keepProcessAlive, SshPool, type SshServer } from "./sshPool.ts";
 import { readSshTimeout } from "./sshTimeout.ts";
 
@@ -19,17 +19,19 @@ export class PooledScripts {
     this.pool = new SshPool(servers, (readSshTimeout() * 1000) / 2);
   }
 
-  /** Runs a script as root. Every failure has the exit code 1. */
+  /** Runs a script as root. A failed login has the exit code of `ssh`, and any other failure 1. */
   async run(name: string, script: string, { input, seconds = 60 }: SshScriptOptions = {}): Promise<ExecResult> {
+    let code = SSH_FAILURE_EXIT_CODE;
     try {
       const connection = this.findConnection(name);
       if (!connection) throw new Error("it has not been deployed yet");
       await keepProcessAlive(this.logIn(connection));
+      code = 1;
       const command = `sh -c ${quoteForShell(script)}`;
       const stdout = await keepProcessAlive(this.pool.run(connection, command, input as string | undefined, seconds));
       return { code: 0, stdout, stderr: "" };
     } catch (error) {
-      return { code: 1, stdout: "", stderr: errorMessage(error) };
+      return { code, stdout: "", stderr: errorMessage(error) };
     }
   }
 

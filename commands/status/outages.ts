@@ -1,11 +1,10 @@
 import type { ClusterStatus } from "./status.ts";
 
 /**
- * The errors of OpenSSH for a server that is silent, directly or behind a jump host. After any other error, such as a
+ * The errors for a server that is silent, directly or behind a jump host. After any other error, such as a
  * refused key, the server is running.
  */
-const NO_ANSWER =
-  /timed out|not responding|no route to host|unreachable|connection closed by UNKNOWN|stdio forwarding|session open refused/i;
+const NO_ANSWER = /no response|timed ?out|timeout|no route to host|unreach/i;
 
 /** Describes the servers that could not be inspected, in one line for each server or whole datacenter. */
 export function describeOutages({ servers, unreachable }: Pick<ClusterStatus, "servers" | "unreachable">): string[] {

@@ -39,6 +39,6 @@ test("a server is reached through another load balancer if its own is cut off fr
   ]);
   assert.deepEqual(await scripts.run("app", "true"), { code: 0, stdout: "done", stderr: "" });
   assert.equal((await scripts.run("app", "false")).code, 1);
-  assert.equal((await scripts.run("new", "true")).code, 1);
+  assert.equal((await scripts.run("new", "true")).code, 255);
   assert.deepEqual([scripts.getJumpHost("app"), scripts.getJumpHost("lb1")], ["lb1", undefined]);
 });

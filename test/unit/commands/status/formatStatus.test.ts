@@ -143,9 +143,10 @@ test("a silent datacenter is reported as one outage, unless a server answers or 
       unreachable: lost.map(({ machine }) => ({ name: machine.name, reason })),
     });
   };
-  const silent = lose(/dc2/, "Connection closed by UNKNOWN port 65535");
-  assert.deepEqual(silent.match(/^\S+ is down/gm), ["dc2 is down"]);
-  assert.doesNotMatch(silent, /65535/);
+  for (const reason of ["no response within 10 s", "connect EHOSTUNREACH", "Channel open failure: No route to host"]) {
+    assert.deepEqual(lose(/dc2/, reason).match(/^\S+ is down/gm), ["dc2 is down"]);
+    assert.ok(!lose(/dc2/, reason).includes(reason));
+  }
   const refused = lose(/dc2/, "Permission denied (publickey).");
   assert.match(refused, /dev-db-dc2.*Permission denied/);
   for (const text of [refused, lose(/./, "Connection timed out")]) assert.doesNotMatch(text, /is down/);
