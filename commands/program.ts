@@ -13,6 +13,7 @@ const requireModule = createRequire(import.meta.filename);
 export const SUBCOMMANDS: Record<string, string> = {
   init: "Create a stack for a new cluster, in a new or existing project",
   plan: "Validate a stack file and show what it would change",
+  up: "Apply the changes of some application groups, and leave the others pending",
   hosts: "List the dedicated hosts to install, record their keys, or forget dead ones",
   preflight: "Check the hosts or the cloud before the first deployment",
   status: "Show the state of the running cluster on one screen",

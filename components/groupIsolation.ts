@@ -20,13 +20,15 @@ export function stopDelayingFailures(): void {
 interface TrackedServer {
   node: PlannedAppServer;
   dependencies: PrerequisiteResources;
+  /** Resolves when the servers before this one are each updated, failed or skipped. */
+  turn: Promise<unknown>;
   /** Resolves when this server and the servers before it are each updated, failed or skipped. */
   settled: Promise<unknown>;
 }
 
 /**
  * Lets the other application groups finish when a server of one group fails. Servers are still updated in rollout
- * order, but depend only on their own chain: the servers with the same release (see {@link releaseChainOf}).
+ * order, but depend only on their own chain: those with the same release and database (see {@link releaseChainOf}).
  *
  * Pulumi starts no further step once a step has failed. An error hook therefore delays the failure until the other
  * groups have finished. Pulumi then reports the original error, and the state does not record the failed step.
@@ -81,13 +83,8 @@ export class GroupIsolation {
       await Promise.race([updated, this.failureOf(chain).promise]);
       this.lastActivityMs = Date.now();
     });
-    this.servers.set(server.done, { node, dependencies, settled });
+    this.servers.set(server.done, { node, dependencies, turn, settled });
     return server;
-  }
-
-  /** The last step of each application server that has been declared so far. */
-  listDeclaredServers(): PrerequisiteResources {
-    return [...this.servers.keys()];
   }
 
   private skipOtherChains(chain: string, dependencies: PrerequisiteResources): PrerequisiteResources {
@@ -104,10 +101,12 @@ export class GroupIsolation {
   /** If the failed resource updates an application server, waits until the other groups finish or Pulumi is idle. */
   async delayFailure(resourceName: string): Promise<void> {
     const servers = [...this.servers.values()];
-    const id = /^(.+)-(?:secrets|release|release-room|config)$/.exec(resourceName)?.[1];
-    const node = servers.find((each) => each.node.id === id)?.node;
-    if (!node) return;
-    this.failureOf(releaseChainOf(node)).resolve();
+    const id = /^(.+)-(?:packages|secrets|release|release-room|config)$/.exec(resourceName)?.[1];
+    const server = servers.find((each) => each.node.id === id);
+    if (!server) return;
+    const { node, turn } = server;
+    // A new server can fail before its turn, while an earlier one still migrates the database.
+    void turn.then(() => this.failureOf(releaseChainOf(node)).resolve());
     void pulumi.log.warn(
       `appServers.${node.group}: the rollout stopped at ${node.id}. The error is reported after the other groups have finished`,
     );

@@ -7,6 +7,7 @@ import type { Deployed } from "../core/state/deployed.ts";
 import { addressesInUse } from "../core/diff/addressesInUse.ts";
 import { interruptedRunMessage } from "../core/diff/checkDiff.ts";
 import { assignDbMigrationServers } from "../core/tiers/app/diff/releases.ts";
+import type { PartialUpdate } from "../core/diff/partialUpdate.ts";
 import { withSecretVersions } from "../core/diff/rootSecret.ts";
 import { deployedLayout } from "../core/diff/deployedLayout.ts";
 import { checkNewGroupDatabases } from "../core/tiers/database/diff/groupDatabases.ts";
@@ -44,6 +45,8 @@ export interface LoadedStack {
   replan: (allocated: DeployedFrontNetwork) => Plan;
   /** Set by protectAppGroups.ts. */
   restartGuard?: RestartGuard;
+  /** Set by limitToTargets.ts. */
+  partial?: PartialUpdate;
 }
 
 /**

@@ -20,7 +20,9 @@ function deploy(sizes: number[], before?: Plan, database = {}): Plan {
 }
 
 const listShares = ({ appServers }: Plan): number[] => [
-  ...new Map(appServers.toSorted((a, b) => a.group.localeCompare(b.group)).map((each) => [each.group, each.databaseShare!])).values(),
+  ...new Map(
+    appServers.toSorted((a, b) => a.group.localeCompare(b.group)).map((each) => [each.group, each.databaseShare!]),
+  ).values(),
 ];
 
 test("a group that grows makes do with what the others leave, and the next run changes nothing", () => {
