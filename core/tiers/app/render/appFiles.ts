@@ -50,9 +50,12 @@ WantedBy=multi-user.target
 `;
 }
 
-/** Keeps the runtime's name out of the log of a `command`, which may be written in any language. */
+/** Keeps the runtime's name and its number of workers out of the log of a `command`, to which neither applies. */
 export function renderAppDescriptionFiles({ command }: PlannedAppServer): ConfigFile[] {
-  const dropIn = file("/etc/systemd/system/app.service.d/description.conf", "[Unit]\nDescription=Application\n");
+  const dropIn = file(
+    "/etc/systemd/system/app.service.d/description.conf",
+    "[Unit]\nDescription=Application\n\n[Service]\nEnvironment=HA_HAS_OWN_WORKERS=1\n",
+  );
   return command === undefined ? [] : [dropIn];
 }
 
