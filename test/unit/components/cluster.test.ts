@@ -34,11 +34,11 @@ describe("resource graph of a dual-stack cluster", () => {
   const resourcesOfType = (type: string): RegisteredResource[] => resources.filter((each) => each.type === type);
 
   before(async () => {
-    const lastPrepared = Promise.withResolvers<void>();
+    const lastPrepared = Promise.withResolvers<true>();
     await pulumi.runtime.setMocks({
       newResource: async ({ type, name, inputs }) => {
         // The first database is slow: it finishes only once the last one has its packages.
-        if (name === "db-dc1-packages") lastPrepared.resolve();
+        if (name === "db-dc1-packages") lastPrepared.resolve(true);
         if (name === "db-dc3-config") await Promise.race([lastPrepared.promise, sleep(60_000, null, { ref: false })]);
         resources.push({ type, name, inputs: inputs as Record<string, unknown> });
         return { id: `${name}-id`, state: { ...(inputs as object), name } };
