@@ -133,6 +133,10 @@ export const LONG_AREAS: Record<string, Area> = {
     guards: "the upgrade from the oldest release, and that of PostgreSQL and all stores from 0.3.0",
     minutes: { "cloud/upgrades": 11 },
   },
+  saturation: {
+    guards: "that PostgreSQL does not fail over under full CPU load, a large import and a backup",
+    minutes: { "machines/saturation": 13 },
+  },
   "bare-image": {
     guards: "the packages that PostgreSQL, Redis, monitoring, Rails and Java install",
     minutes: { "cloud/bare-image": 8 },

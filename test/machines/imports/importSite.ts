@@ -56,7 +56,7 @@ export class ImportSite extends BackupSite {
       part: "config" as const,
     }));
     const run = (name: string, script: string, options?: SshScriptOptions) =>
-      this.machine({ name }).run(script, options?.input, options?.echo);
+      this.machine({ name }).run(script, options?.input, options?.echo, 900);
     const machines = servers.map(({ name }) => ({ name, role: "database" as const, files }));
     return findImportTarget({ run }, machines, database);
   }
