@@ -31,7 +31,7 @@ unpack_release_image() {
     systemd-run -q --wait --collect --pipe --unit app-build -p User=www-data -p Group="$APP_HELPER_GROUP" \
         -p CPUWeight=20 -p OOMScoreAdjust=500 -p RuntimeMaxSec=600 -p NoNewPrivileges=yes -p RestrictAddressFamilies=AF_UNIX \
         -p ProtectSystem=strict -p BindPaths="$staging:$BUILD_HOME" -p ReadWritePaths="$BUILD_HOME" \
-        sh -c "umoci raw unpack --rootless --image $layout:$(head -n 1 "$INCOMING/image") $BUILD_HOME/root && chmod -R u+rwX,ug-s $BUILD_HOME/root" \
+        sh -c "$HERE/unpack-layers.py $layout $(head -n 1 "$INCOMING/image") $BUILD_HOME/root && chmod -R u+rwX,ug-s $BUILD_HOME/root" \
         </dev/null >"$INCOMING/why" 2>&1 || fail "cannot unpack the image of $name:
 $(summarize_app_output <"$INCOMING/why")"
     # No process of that service is left, and the application has never had access to this folder.
