@@ -2,10 +2,9 @@ import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import { compareStrings } from "../../core/base/collections.ts";
 import { checkAcmeCertificates } from "./checks/acme.ts";
 import { interruptSignal } from "../../clients/process/interruption.ts";
-import { exportStackState, type Stack } from "../../clients/pulumi/stack.ts";
+import type { Stack } from "../../clients/pulumi/stack.ts";
 import { WrongCloudError } from "../recover/decide.ts";
 import { listPendingRecoverySteps } from "../recover/advice.ts";
-import { type CloudInventory, readInventory } from "../recover/inventory.ts";
 import { checkBackups } from "./checks/backups.ts";
 import { checkJobConnections, checkLastJobRuns, checkSingletonWorkers, checkWorkers } from "./checks/jobsAndWorkers.ts";
 import { checkPages, checkUrlResponses, checkVipPorts, findCertificateForUrl } from "./checks/endpoints.ts";
@@ -31,7 +30,6 @@ import {
   isStepCreatingMissingPort,
   listUrnsWithPortFindings,
 } from "./checks/ports.ts";
-import { checkMaintenance, listServicesInMaintenance } from "./checks/maintenance.ts";
 import { checkDrainedServers } from "./checks/drained.ts";
 import {
   checkBackends,
@@ -60,11 +58,12 @@ import {
   SERVER_FINDING_SUBJECT,
   PULUMI_STATE_FINDING_SUBJECT,
 } from "./finding.ts";
-import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session.ts";
+import { openCloudSessionForStack } from "../../clients/openstack/session.ts";
 import {
   type DeployedCluster,
   parseDeployedCluster,
   openSshToDeployedServers,
+  exportStackState,
   parseStateResources,
 } from "../../clients/pulumi/deployed.ts";
 import { readPendingChanges, type PreviewStep } from "../../clients/pulumi/previewSteps.ts";
@@ -134,10 +133,8 @@ async function observeCluster(
   const direct = await Promise.all(urls.map((url) => probeUrl(url, findSniName(url, deployed))));
   const vipPorts = await probeVipPorts(fleet, machines);
   const inspection = inspectServers(fleet, provisioned);
-  const session = cloud.used ? openCloudSessionForStack(stack, deployed) : undefined;
-  const inventory = session?.then(readInventory);
-  const cloudQueries = session && queryCloudResources(session, inventory!, deployed, exported);
-  const resources = parseStateResources(exported);
+  const cloudQueries = cloud.used ? queryCloudResources(stack, deployed, exported) : undefined;
+  const rules = Promise.resolve(cloudQueries).then((facts) => getListUnlessError(facts?.rules));
   const [first, urlProbes, drift, cloudFacts, pendingSteps] = await Promise.all([
     inspection,
     Promise.all(
@@ -147,9 +144,7 @@ async function observeCluster(
         return backup === undefined ? answer : probeUrlFromBalancer(fleet, backup, url, findSniName(url, deployed));
       }),
     ),
-    resolveToValueOrError(
-      Promise.resolve(inventory?.catch(() => undefined)).then((listed) => readCloudDrift(stack, resources, listed)),
-    ),
+    resolveToValueOrError(readCloudDrift(stack, parseStateResources(exported), rules)),
     cloudQueries,
     preview,
   ]);
@@ -167,12 +162,11 @@ function findStandbyLoadBalancer(inspectedServers: readonly InspectedServer[]): 
 }
 
 async function queryCloudResources(
-  login: Promise<CloudSession>,
-  inventory: Promise<CloudInventory>,
+  stack: Stack,
   deployed: DeployedCluster,
   exported: string,
 ): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "serverGroups" | "volumes" | "unknown">> {
-  const session = await resolveToValueOrError(login);
+  const session = await resolveToValueOrError(openCloudSessionForStack(stack, deployed));
   if (session instanceof Error) return { rules: session, servers: session, ports: session, unknown: session };
   const { machines, cloud } = deployed;
   const neutron = new Neutron(session);
@@ -188,7 +182,7 @@ async function queryCloudResources(
       ),
     ),
     resolveToValueOrError(nova.findServerGroups([...new Set(machines.flatMap((each) => each.serverGroup ?? []))])),
-    resolveToValueOrError(inventory.then((listed) => listPendingRecoverySteps(listed, exported))),
+    resolveToValueOrError(listPendingRecoverySteps(session, exported)),
   ]);
   const hasBootVolumes = getListUnlessError(servers)?.some(
     ({ metadata = {} }) => BOOT_VOLUME_METADATA_KEYS.settings in metadata,
@@ -233,9 +227,6 @@ export function evaluateObservations(
   );
   const copies = listDatabaseReplicaStates(deployed, inspectedServers);
   const storage = summarizeStorageCluster(machines, configured);
-  const maintenance = listServicesInMaintenance(machines, balancers);
-  // Other checks report the other causes of a 503: a backend without servers, and an application that fails.
-  const urlProbes = observations.urlProbes.filter(({ status }) => status !== 503 || maintenance.length === 0);
   const reportedUrns = new Set([
     ...(ports ? listUrnsWithPortFindings(machines, ports) : []),
     ...machines.flatMap(({ name, server }) =>
@@ -285,8 +276,7 @@ export function evaluateObservations(
     ...checkOutdatedServerScripts(inspectedServers, deployed.scripts),
     ...checkCertificates(machines, now),
     ...checkAcmeCertificates(balancers, now),
-    ...checkMaintenance(maintenance),
-    ...checkUrlResponses(urlProbes, deployed),
+    ...checkUrlResponses(observations.urlProbes, deployed),
     ...checkVipPorts(observations.vipPorts ?? []),
     ...(deployed.urls === undefined ? [createMissingUrlsFinding()] : []),
     ...checkOrReportError("cloud", "cloud", "resources", observations.drift, (steps) =>

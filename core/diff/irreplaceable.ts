@@ -1,10 +1,14 @@
-import { compileUrnPatterns } from "../base/urnPatterns.ts";
 import type { Server } from "../plan/servers.ts";
 import type { Deployed, ServerResource } from "../state/deployed.ts";
 
-/** Whether the operator has told Pulumi to replace the resource, with `pulumi up --replace` or `pulumi state taint`. */
+/**
+ * Whether the operator has told Pulumi to replace the resource, with `pulumi up --replace` or `pulumi state taint`.
+ *
+ * @param targets URNs, in which `*` matches anything but a colon, and `**` anything
+ */
 export function isReplacementRequested({ urn, isTainted }: ServerResource, targets: readonly string[]): boolean {
-  return isTainted || compileUrnPatterns(targets)(urn);
+  const toPattern = (part: string): string => (part === "**" ? ".*" : part === "*" ? "[^:]*" : `\\${part}`);
+  return isTainted || targets.some((target) => new RegExp(`^${target.replace(/\*\*|\W/g, toPattern)}$`).test(urn));
 }
 
 /**

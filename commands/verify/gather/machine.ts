@@ -33,8 +33,6 @@ const ASK_SCRIPT = join(import.meta.dirname, "../../../core/push/server/ask.pl")
 /** `status` leaves out the facts that only the drift checks need, such as files and packages. */
 type InspectionScope = "full" | "status";
 
-export type InspectionSsh = Pick<SshClient, "run" | "getJumpHost">;
-
 export interface UnreachableServer {
   name: string;
   reason: string;
@@ -46,7 +44,7 @@ export interface UnreachableServer {
  * Inspects all servers in parallel. Servers whose jump host is unreachable are retried through another load balancer.
  */
 export async function inspectServers(
-  fleet: InspectionSsh,
+  fleet: SshClient,
   machines: readonly DeployedMachine[],
   scope: InspectionScope = "full",
 ): Promise<{ inspections: InspectedServer[]; unreachable: UnreachableServer[] }> {
@@ -65,7 +63,7 @@ export async function inspectServers(
 
 /** Inspects a server in one SSH round trip. Returns its facts, or an error message. */
 export async function inspectServer(
-  fleet: InspectionSsh,
+  fleet: SshClient,
   machine: DeployedMachine,
   scope: InspectionScope = "full",
 ): Promise<MachineFacts | string> {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
-import { exportStackState, type Stack } from "../../../clients/pulumi/stack.ts";
+import type { Stack } from "../../../clients/pulumi/stack.ts";
 import { lab } from "./support.ts";
+import { exportStackState } from "../../../clients/pulumi/deployed.ts";
 
 export interface StateResource {
   urn: string;

@@ -6,5 +6,4 @@ runtime:
   options:
     packagemanager: npm
     typescript: false
-    nodeargs: --max-semi-space-size=64
 main: program.ts
