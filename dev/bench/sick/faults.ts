@@ -149,7 +149,8 @@ export const SICK_FAULTS: SickFault[] = [
     engine: "galera",
     seconds: 12,
     limits: { slow: { slowest: 10, failed: 0 } },
-    inject: () => runScripts(APP_SERVER, renderPacketFilterScripts("", { in: "iif != lo drop", out: "oif != lo drop" })),
+    inject: () =>
+      runScripts(APP_SERVER, renderPacketFilterScripts("", { in: "iif != lo drop", out: "oif != lo drop" })),
   },
   {
     name: "app-freezes",

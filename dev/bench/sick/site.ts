@@ -73,7 +73,10 @@ export class SickSite {
           .map(({ server, status }) => `${server} is ${status}`),
       ];
     };
-    await until("the site to be healthy", listProblems, ({ length }) => length === 0, { seconds: 300, intervalMs: 2000 });
+    await until("the site to be healthy", listProblems, ({ length }) => length === 0, {
+      seconds: 300,
+      intervalMs: 2000,
+    });
   }
 
   findActiveBalancer(): Promise<string> {

@@ -36,7 +36,9 @@ async function listFailovers(site: SickSite): Promise<string[]> {
   const script = `journalctl -q -o cat -u keepalived -u ha-cluster-outliers -u galera-monitor -u ha-cluster-failover -u patroni |
     grep -E 'Entering MASTER|is ejected|leaves flow control|Killed MariaDB|promoted self' || :`;
   const logs = await Promise.all(SERVERS.map((server) => lab.sshOrThrow(server, script)));
-  const events = SERVERS.flatMap((server, index) => logs[index]!.match(/.+/g)?.map((line) => `${server}: ${line}`) ?? []);
+  const events = SERVERS.flatMap(
+    (server, index) => logs[index]!.match(/.+/g)?.map((line) => `${server}: ${line}`) ?? [],
+  );
   return [...events, `the writer is ${await site.findWriter()}`];
 }
 
@@ -50,7 +52,7 @@ export async function listFailoversUnderLoad(site: SickSite, seconds: number, fo
   try {
     const figures = await visitDuring(["plain", "read"], async () => {
       const end = Date.now() + seconds * 1000;
-      await runCliOrFail("import", site.stack, dump, "--replace", "--yes");
+      await runCliOrFail("import", site.stack, dump, "--replace", "--skip-end-check", "--yes");
       await lab.runInClientNamespace("curl", cluster.url("ipv4", "/setup.php"));
       await runCliOrFail("backup", site.stack, "now");
       await sleep(Math.max(0, end - Date.now()));
