@@ -76,6 +76,7 @@ async function main(): Promise<void> {
 }
 
 async function runSickBenchmark(engine: string, selected: string[] | undefined, runs: number): Promise<void> {
+  if (engine !== "galera" && engine !== "postgresql") throw new Error("--sick accepts: galera, postgresql");
   const all = listSickCases(engine);
   if (selected?.some((name) => !all.includes(name))) throw new Error(`--fault accepts: ${all.join(", ")}`);
   using folder = mkdtempDisposableSync(join(tmpdir(), "ha-cluster-failover-"));
