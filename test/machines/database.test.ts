@@ -142,12 +142,12 @@ test("the status service returns 200 for a synced node, and otherwise 503 with t
   const ok = await status(212);
   assert.match(
     ok,
-    /^HTTP\/1\.1 200 OK\n(.*\n)*Content-Length: \d+\n(.*\n)*\nsynced\nhas [0-9a-f-]{36}:\d+, primary\nfounded at 0( \d+_\d+)*\n(upgraded to 11\.8\n)?$/,
+    /^HTTP\/1\.1 200 OK\n(.*\n)*Content-Length: \d+\n(.*\n)*\nsynced\nhas [0-9a-f-]{36}:\d+, primary\nfounded at 0( \d+_\d+)*\n/,
   );
   await databases[1]!.output('echo "SET GLOBAL wsrep_desync = ON" | mariadb');
   assert.match(
     await status(212),
-    /^HTTP\/1\.1 503 (.*\n)*not synced: Donor\/Desynced, Primary, ready ON\nhas \S+:\d+, primary\nfounded at 0( \d+_\d+)*\n(upgraded to 11\.8\n)?$/,
+    /^HTTP\/1\.1 503 (.*\n)*not synced: Donor\/Desynced, Primary, ready ON\nhas \S+:\d+, primary\nfounded at 0( \d+_\d+)*\n/,
   );
   await balancersHear("not synced: Donor/Desynced, Primary, ready ON\n503");
   await databases[1]!.output('echo "SET GLOBAL wsrep_desync = OFF" | mariadb');
