@@ -13,6 +13,7 @@ const requireModule = createRequire(import.meta.filename);
 export const SUBCOMMANDS: Record<string, string> = {
   init: "Create a stack for a new cluster, in a new or existing project",
   plan: "Validate a stack file and show what it would change",
+  up: "Apply the changes of some application groups, and leave the others pending",
   hosts: "List the dedicated hosts to install, record their keys, or forget dead ones",
   preflight: "Check the hosts or the cloud before the first deployment",
   status: "Show the state of the running cluster on one screen",
@@ -24,6 +25,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   exec: "Run a command or console in the application's environment",
   logs: "Show or follow the application's logs from all servers of a group",
   server: "Take servers out of rotation, or put them back",
+  maintenance: "Show visitors a service's maintenance page, or serve them again",
   deploy: "Deploy a release with a deploy key, without Pulumi",
   rebuild: "Build the running release again, with the current variables",
   release: "List application releases, or switch to another one",

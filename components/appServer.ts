@@ -1,5 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
+import { serversToCreate } from "../core/diff/change.ts";
 import type { PlannedAppServer } from "../core/plan/plan.ts";
 import { renderFloatingIpRules } from "../core/push/render/nftables.ts";
 import { canRegisterHooks } from "./context.ts";
@@ -18,6 +19,18 @@ interface AppServerArgs extends InternalServerArgs<PlannedAppServer> {
   restartGuard?: RestartGuard | undefined;
 }
 
+function listPeersWithRelease({ node, context: { plan, change } }: AppServerArgs): string[] {
+  const members = plan.appServers.filter(({ group }) => group === node.group).map(({ id }) => id);
+  return members.filter((id) => change.serversWithRelease.includes(id));
+}
+
+function canCopyFromPeer(args: AppServerArgs): boolean {
+  const [{ id }, { change }] = [args.node, args.context];
+  const isNew = !change.configuredServers.includes(id) || serversToCreate(change).some((each) => each.id === id);
+  const failing = [...change.unhealthy, ...change.unreachable];
+  return isNew && listPeersWithRelease(args).some((peer) => !failing.includes(peer));
+}
+
 /** One application server. */
 export class AppServer extends pulumi.ComponentResource {
   /** Completes when the application passes its health check. */
@@ -31,8 +44,14 @@ export class AppServer extends pulumi.ComponentResource {
     const release = releases[args.node.group];
     const { serversNamed } = args.node;
     const floatingIps = selectVipFloatingIps(args.context);
+    const isAlreadyUploaded = change.serversWithRelease.includes(args.node.id);
+    if (release?.buildArchive && !isAlreadyUploaded && !canCopyFromPeer(args) && listPeersWithRelease(args).length > 0)
+      void pulumi.log.warn(
+        `${release.from} is built again for ${args.node.id}, although other servers have its image. Without the first build's cache, the two may differ. To give all servers one build, change a file in that folder.`,
+        this,
+      );
     const { machine, done } = declareInternalServer(this, args, {
-      ...(release && { delivery: { release, isAlreadyUploaded: change.serversWithRelease.includes(args.node.id) } }),
+      ...(release && { delivery: { release, isAlreadyUploaded, canCopyFromPeer: canCopyFromPeer(args) } }),
       ...(floatingIps && { floatingIpRules: floatingIps.apply(renderFloatingIpRules) }),
       ...(args.node.isBootstrapNode && {
         bootstrapStep: {
@@ -44,7 +63,7 @@ export class AppServer extends pulumi.ComponentResource {
       }),
     });
     // The state keeps the output of the last push, so report it only in the run that brings the release.
-    if (release && !change.serversWithRelease.includes(args.node.id)) reportCommandWarnings(done);
+    if (release && !isAlreadyUploaded) reportCommandWarnings(done);
     this.done = done;
     this.node = args.node;
     this.machine = machine;

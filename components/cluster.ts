@@ -3,7 +3,7 @@ import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
 import type { Secrets } from "../core/config/spec.ts";
 import type { Change } from "../core/diff/change.ts";
 import { removesOldKeys } from "../core/diff/logins.ts";
-import type { Plan } from "../core/plan/plan.ts";
+import type { Plan, PlannedServer } from "../core/plan/plan.ts";
 import type { NodeFiles } from "../core/push/readNodeFiles.ts";
 import { compactBundle, extractSharedFileContents } from "../core/push/render/bundle.ts";
 import { createScriptManifest } from "../core/push/render/scripts.ts";
@@ -12,12 +12,12 @@ import { renderServerFiles } from "../core/push/render/serverFiles.ts";
 import { DerivedSecrets } from "../core/secrets/derive.ts";
 import { CLUSTER_TYPE, PROTECTION_TYPE } from "../core/state/resources.ts";
 import { type RolloutRecord, mapConfigTextsInRolloutRecord } from "../core/state/rolloutRecord.ts";
-import { toRecordedReleases, type Releases } from "../core/tiers/app/release.ts";
+import { toRecordedReleases, type RecordedReleases, type Releases } from "../core/tiers/app/release.ts";
 import { AppServer, checkElectionPorts, type RestartGuard } from "./appServer.ts";
-import type { ClusterContext, PrerequisiteResources } from "./context.ts";
+import type { ClusterContext, PrerequisiteResources, ServerOrder } from "./context.ts";
 import { decommissionDepartingServers, type ConnectToDeployedServer } from "./decommission.ts";
 import { GroupIsolation } from "./groupIsolation.ts";
-import { DataServer } from "./internalServers.ts";
+import { DataServer, type PlannedDataServer } from "./internalServers.ts";
 import { LoadBalancer } from "./loadBalancer.ts";
 import { removeOldSshKeys } from "./login.ts";
 import { DedicatedMachines } from "./machines/dedicated.ts";
@@ -26,6 +26,7 @@ import type { MachineSource } from "./machines/machine.ts";
 import { OpenStackMachines } from "./machines/openstack.ts";
 import { OwnedMachines } from "./machines/owned.ts";
 import type { FrontNetwork } from "./openstack/frontNetwork.ts";
+import type { PartialOrder } from "./partialOrder.ts";
 import { acceptOldAndNewPasswords, lockFormerAccounts, revokeOldPasswords } from "./passwords.ts";
 import { declareInRolloutOrder } from "./rolloutOrder.ts";
 import { NodeScripts } from "./scripts.ts";
@@ -48,8 +49,13 @@ export interface ClusterArgs {
   /** The application releases that the stack file specifies, by group. */
   releases?: Releases;
   restartGuard?: RestartGuard | undefined;
-  /** Whether this is a `pulumi up --target`; see core/base/switches.ts. */
+  /** Whether this is a `pulumi up --target`. */
   inPart?: boolean;
+  partialOrder?: PartialOrder | undefined;
+  /** Whether the next run must treat this one as interrupted, even if it succeeds. */
+  staysUnfinished?: boolean;
+  /** The releases to record, if the run leaves some groups alone. */
+  recordedReleases?: RecordedReleases | undefined;
   /** Whether `pulumi destroy` may delete the cluster. */
   mayDestroy: boolean;
   /** Blocks `pulumi destroy` regardless of `mayDestroy`. */
@@ -66,16 +72,16 @@ export class Cluster extends pulumi.ComponentResource {
   readonly done: pulumi.Resource;
 
   constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const { plan, nodeFiles, releases = {} } = args;
+    const { plan, nodeFiles, partialOrder, releases = {}, recordedReleases = toRecordedReleases(releases) } = args;
     // The Pulumi state holds the text of the server scripts only in these inputs, and only a hash per server. A preview
     // therefore shows each changed line once, and `ha-cluster verify` can read the expected scripts.
     const inputs = {
       ...createScriptManifest(nodeFiles, SERVER_SCRIPTS_DIR),
-      ...(Object.keys(releases).length > 0 && { releases: toRecordedReleases(releases) }),
+      ...(Object.keys(recordedReleases).length > 0 && { releases: recordedReleases }),
     };
     const isolation = args.change.isolatesAppGroups && !args.inPart ? new GroupIsolation(name) : undefined;
-    const options = isolation ? pulumi.mergeOptions(opts, { transformations: [isolation.addHooks] }) : opts;
-    super(CLUSTER_TYPE, name, inputs, options);
+    const transformations = [isolation?.addHooks, partialOrder?.followState].filter((each) => each !== undefined);
+    super(CLUSTER_TYPE, name, inputs, pulumi.mergeOptions(opts, { transformations }));
     const scripts = NodeScripts.of(nodeFiles, plan);
     const parent = { parent: this };
     const secrets = DerivedSecrets.of(args.secrets, plan);
@@ -100,38 +106,37 @@ export class Cluster extends pulumi.ComponentResource {
     };
 
     const ready = machines instanceof OwnedMachines ? this.prepareExistingServers(context, machines) : [];
+    const place = <Server extends { done: pulumi.Resource }>(
+      { id }: PlannedServer,
+      order: ServerOrder,
+      declare: (order: ServerOrder) => Server,
+    ): Server => (partialOrder ? partialOrder.declareServer(id, order, declare) : declare(order));
+    const declareData = (node: PlannedDataServer, jump: LoadBalancer, planned: ServerOrder): DataServer =>
+      place(node, planned, (order) => new DataServer(node.id, { context, node, jump, ...order }, parent));
     const { balancers, databases, stores, apps } = declareInRolloutOrder(plan, args.change, ready, {
       declareConnectionDrainWait: (dependencies, loadBalancer: LoadBalancer | undefined) =>
-        waitForOldConnections(context, loadBalancer?.ssh, parent, dependencies),
-      balancer: (node, dependencies) => {
-        // A load balancer must wait for all application servers declared before it. Waiting for the last one is not
-        // enough, because GroupIsolation removes the dependencies between application groups.
-        const gate = [...dependencies, ...(isolation?.listDeclaredServers() ?? [])];
-        return new LoadBalancer(node.id, { context, node, gate }, parent);
-      },
-      database: (node, jump, gate) => new DataServer(node.id, { context, node, jump, gate }, parent),
-      store: (node, jump, gate) => new DataServer(node.id, { context, node, jump, gate }, parent),
-      app: (node, jump, dependencies) => {
-        const declare = (gate: PrerequisiteResources, turn?: Promise<unknown>): AppServer =>
-          new AppServer(node.id, { context, node, jump, gate, turn, restartGuard: args.restartGuard }, parent);
-        return isolation ? isolation.declareServer(node, dependencies, declare) : declare(dependencies);
-      },
+        waitForOldConnections(context, loadBalancer?.ssh, parent, partialOrder ? [] : dependencies),
+      balancer: (node, planned) =>
+        place(node, planned, (order) => new LoadBalancer(node.id, { context, node, ...order }, parent)),
+      database: declareData,
+      store: declareData,
+      app: (node, jump, planned) =>
+        place(node, planned, ({ reachable, gate: dependencies }) => {
+          const { restartGuard } = args;
+          const declare = (gate: PrerequisiteResources, turn?: Promise<unknown>): AppServer =>
+            new AppServer(node.id, { context, node, jump, reachable, gate, turn, restartGuard }, parent);
+          return isolation ? isolation.declareServer(node, dependencies, declare) : declare(dependencies);
+        }),
     });
 
-    let finished: PrerequisiteResources = [...balancers, ...apps].map(({ done }) => done);
-    for (const { finishTransition } of balancers) if (finishTransition) finished = [finishTransition(finished)];
+    const allServers = [...balancers, ...databases, ...stores, ...apps];
+    let finished: PrerequisiteResources = allServers.map(({ done }) => done);
+    for (const { finishTransition } of balancers)
+      if (finishTransition) finished = [finishTransition(partialOrder ? [] : finished)];
 
     const keyRemovals: pulumi.Resource[] = [];
-    const everything = [
-      ...machines.shared,
-      ...balancers,
-      ...databases,
-      ...stores,
-      ...apps,
-      ...checkElectionPorts(apps, finished),
-    ];
+    const everything = [...machines.shared, ...allServers, ...checkElectionPorts(apps, finished)];
     if (machines instanceof OwnedMachines) {
-      const allServers = [...balancers, ...databases, ...stores, ...apps];
       const revoked = revokeOldPasswords(context, machines, balancers, parent, [...databases, ...stores, ...apps]);
       // Revoking a password may restart a database, so the accounts are locked afterwards.
       everything.push(
@@ -146,7 +151,7 @@ export class Cluster extends pulumi.ComponentResource {
     const { mayDestroy, isProtected = false } = args;
     this.done = new Protection(
       `${name}-protection`,
-      { mayDestroy, isProtected, everything, rollout: args.begun.number - (args.inPart === true ? 1 : 0) },
+      { mayDestroy, isProtected, everything, rollout: args.begun.number - (args.staysUnfinished === true ? 1 : 0) },
       parent,
     );
     // During an SSH key rotation, the stack outputs keep the old keys until the servers have removed them, because

@@ -31,6 +31,17 @@ export interface ClusterContext {
 /** The resources that must complete before a server may be changed. */
 export type PrerequisiteResources = pulumi.Resource[];
 
+/** A server's place in the rollout. */
+export interface ServerOrder {
+  /**
+   * After these, the server can be reached and has a steady gateway. A new server then gets its scripts, packages and
+   * release, which start nothing.
+   */
+  reachable: PrerequisiteResources;
+  /** The server's turn: nothing else changes on it before these have completed. */
+  gate: PrerequisiteResources;
+}
+
 /** False under Pulumi's mocks, which cannot register resource hooks. */
 export function canRegisterHooks(): boolean {
   return "registerErrorHook" in (pulumi.runtime.getMonitor() ?? {});

@@ -10,16 +10,25 @@ import { canRegisterHooks, type PrerequisiteResources } from "./context.ts";
  */
 const MAX_IDLE_SECONDS = 60;
 
+const leaving = Promise.withResolvers<true>();
+
+/** Lets Pulumi report the delayed failures now, because the program is about to exit. */
+export function stopDelayingFailures(): void {
+  leaving.resolve(true);
+}
+
 interface TrackedServer {
   node: PlannedAppServer;
   dependencies: PrerequisiteResources;
+  /** Resolves when the servers before this one are each updated, failed or skipped. */
+  turn: Promise<unknown>;
   /** Resolves when this server and the servers before it are each updated, failed or skipped. */
   settled: Promise<unknown>;
 }
 
 /**
  * Lets the other application groups finish when a server of one group fails. Servers are still updated in rollout
- * order, but depend only on their own chain: the servers with the same release (see {@link releaseChainOf}).
+ * order, but depend only on their own chain: those with the same release and database (see {@link releaseChainOf}).
  *
  * Pulumi starts no further step once a step has failed. An error hook therefore delays the failure until the other
  * groups have finished. Pulumi then reports the original error, and the state does not record the failed step.
@@ -34,34 +43,28 @@ export class GroupIsolation {
 
   constructor(name: string) {
     if (!canRegisterHooks()) return;
-    const recordEnd = ({ urn }: { urn: string }): void => {
-      this.running.delete(urn);
-      this.lastActivityMs = Date.now();
-    };
     const started = [new pulumi.ResourceHook(`${name}-step-started`, ({ urn }) => void this.running.add(urn))];
-    const ended = [new pulumi.ResourceHook(`${name}-step-ended`, recordEnd)];
     const failed = new pulumi.ErrorHook(`${name}-step-failed`, async (step) => {
-      recordEnd(step);
+      this.recordEnd(step.urn);
       await this.delayFailure(step.name);
       return false; // no retry
     });
-    this.hooks = {
-      beforeCreate: started,
-      beforeUpdate: started,
-      afterCreate: ended,
-      afterUpdate: ended,
-      onError: [failed],
-    };
+    this.hooks = { beforeCreate: started, beforeUpdate: started, onError: [failed] };
+  }
+
+  private recordEnd(urn: string): void {
+    this.running.delete(urn);
+    this.lastActivityMs = Date.now();
   }
 
   /** Adds the step hooks to a resource. Apply it to the whole cluster, because a group may wait for any resource. */
-  readonly addHooks: pulumi.ResourceTransformation = ({ resource, props, opts }) =>
-    resource instanceof pulumi.CustomResource
-      ? {
-          props,
-          opts: { ...opts, hooks: pulumi.mergeOptions({ hooks: { ...this.hooks } }, { hooks: opts.hooks }).hooks },
-        }
-      : undefined;
+  readonly addHooks: pulumi.ResourceTransformation = ({ resource, props, opts }) => {
+    if (!(resource instanceof pulumi.CustomResource)) return undefined;
+    // An after hook would fail a step that succeeds after Ctrl-C. The URN exists once the constructor has returned.
+    queueMicrotask(() => resource.urn.apply((urn) => this.recordEnd(urn)));
+    const { hooks } = pulumi.mergeOptions({ hooks: { ...this.hooks } }, { hooks: opts.hooks });
+    return { props, opts: { ...opts, hooks } };
+  };
 
   /**
    * Declares an application server. Its dependencies on other chains are replaced with the promise `turn`, which also
@@ -80,13 +83,8 @@ export class GroupIsolation {
       await Promise.race([updated, this.failureOf(chain).promise]);
       this.lastActivityMs = Date.now();
     });
-    this.servers.set(server.done, { node, dependencies, settled });
+    this.servers.set(server.done, { node, dependencies, turn, settled });
     return server;
-  }
-
-  /** The last step of each application server that has been declared so far. */
-  listDeclaredServers(): PrerequisiteResources {
-    return [...this.servers.keys()];
   }
 
   private skipOtherChains(chain: string, dependencies: PrerequisiteResources): PrerequisiteResources {
@@ -103,15 +101,17 @@ export class GroupIsolation {
   /** If the failed resource updates an application server, waits until the other groups finish or Pulumi is idle. */
   async delayFailure(resourceName: string): Promise<void> {
     const servers = [...this.servers.values()];
-    const id = /^(.+)-(?:secrets|release|release-room|config)$/.exec(resourceName)?.[1];
-    const node = servers.find((each) => each.node.id === id)?.node;
-    if (!node) return;
-    this.failureOf(releaseChainOf(node)).resolve();
+    const id = /^(.+)-(?:packages|secrets|release|release-room|config)$/.exec(resourceName)?.[1];
+    const server = servers.find((each) => each.node.id === id);
+    if (!server) return;
+    const { node, turn } = server;
+    // A new server can fail before its turn, while an earlier one still migrates the database.
+    void turn.then(() => this.failureOf(releaseChainOf(node)).resolve());
     void pulumi.log.warn(
       `appServers.${node.group}: the rollout stopped at ${node.id}. The error is reported after the other groups have finished`,
     );
     const finished = Promise.all(servers.map(({ settled }) => settled));
-    while (!(await Promise.race([finished, sleep(1000)])))
+    while (!(await Promise.race([finished, leaving.promise, sleep(1000)])))
       if (this.running.size === 0 && Date.now() - this.lastActivityMs > MAX_IDLE_SECONDS * 1000) return;
   }
 }

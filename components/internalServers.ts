@@ -3,14 +3,13 @@ import type { InternalServer, PlannedDatabase, PlannedStoreServer } from "../cor
 import type { PlannedStorageServer, WitnessServer } from "../core/plan/servers.ts";
 import { requireDatabaseCluster } from "../core/tiers/database/cluster.ts";
 import { getDatabaseEngine } from "../core/tiers/database/engines.ts";
-import type { ClusterContext, PrerequisiteResources } from "./context.ts";
+import type { ClusterContext, ServerOrder } from "./context.ts";
 import { prepareServerForStop } from "./decommission.ts";
 import type { LoadBalancer } from "./loadBalancer.ts";
-import { afterHostKeyInstalled } from "./login.ts";
 import type { Machine, SshConnection } from "./machines/machine.ts";
-import { pushToServer, type ServerDeploymentArgs } from "./push.ts";
+import { planPushOrder, pushToServer, type ServerDeploymentArgs } from "./push.ts";
 
-type PlannedDataServer = PlannedDatabase | WitnessServer | PlannedStoreServer | PlannedStorageServer;
+export type PlannedDataServer = PlannedDatabase | WitnessServer | PlannedStoreServer | PlannedStorageServer;
 
 /** These names are part of the URNs in the state. */
 const COMPONENT_NAMES = {
@@ -20,7 +19,7 @@ const COMPONENT_NAMES = {
   storage: "StorageServer",
 };
 
-export interface InternalServerArgs<Node> {
+export interface InternalServerArgs<Node> extends ServerOrder {
   context: ClusterContext;
   node: Node;
   /**
@@ -28,25 +27,19 @@ export interface InternalServerArgs<Node> {
    * stack file.
    */
   jump: LoadBalancer | undefined;
-  /** The resources that must complete before this server is changed. */
-  gate: PrerequisiteResources;
-  /** If set, nothing is pushed to the server until this promise resolves. */
+  /** If set, the server's turn also waits for this promise. */
   turn?: Promise<unknown> | undefined;
 }
 
 /** Declares a server that is only on the internal network, and the commands that install its configuration. */
 export function declareInternalServer(
   parent: pulumi.Resource,
-  { context, node, jump, gate: dependencies, turn }: InternalServerArgs<InternalServer>,
+  { context, node, jump, ...order }: InternalServerArgs<InternalServer>,
   extraSteps: Pick<ServerDeploymentArgs, "bootstrapStep" | "delivery" | "floatingIpRules"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
-  // Wait until the load balancer that serves as SSH jump host is configured. Loading its firewall for the first time
-  // hangs open connections that conntrack does not know. It is also the gateway to the package repositories.
-  const prerequisites = [...dependencies, ...(jump ? [jump.done] : [])];
   const before = (ssh: SshConnection): pulumi.Resource[] =>
-    prepareServerForStop(node, ssh, context, { parent }, prerequisites);
+    prepareServerForStop(node, ssh, context, { parent }, order.gate);
   const machine = context.machines.internalServer(node, jump?.ssh, before, parent);
-  const ready = afterHostKeyInstalled(node.id, machine, context, prerequisites);
   const done = pushToServer(
     node.id,
     {
@@ -59,7 +52,7 @@ export function declareInternalServer(
       ...extraSteps,
     },
     { parent },
-    turn ? pulumi.output(turn.then(() => true)).apply(() => pulumi.output(ready)) : ready,
+    planPushOrder(node.id, machine, context, order),
   );
   return { machine, done };
 }

@@ -2,21 +2,18 @@ import * as pulumi from "@pulumi/pulumi";
 import { isBackendTransitionDue, withTransitionalBackends } from "../core/tiers/balancer/diff/backendTransition.ts";
 import type { PlannedLoadBalancer } from "../core/plan/plan.ts";
 import { bundleFiles } from "../core/push/render/bundle.ts";
-import type { ClusterContext, PrerequisiteResources } from "./context.ts";
+import type { ClusterContext, PrerequisiteResources, ServerOrder } from "./context.ts";
 import { prepareServerForStop } from "./decommission.ts";
 import { declareFloatingIpProbes } from "./floatingIpProbes.ts";
-import { afterHostKeyInstalled } from "./login.ts";
-import { prepareConfigPush } from "./push.ts";
+import { planPushOrder, prepareConfigPush } from "./push.ts";
 import { SSH_CONNECT_ATTEMPTS, declareOneTimeCommand, withTimeout } from "./remote.ts";
 import type { SshConnection } from "./machines/machine.ts";
 import { formatPushCommand } from "../core/state/commandText.ts";
 import { confirmNetworkChanges } from "./confirmNetworkChanges.ts";
 
-export interface LoadBalancerArgs {
+export interface LoadBalancerArgs extends ServerOrder {
   context: ClusterContext;
   node: PlannedLoadBalancer;
-  /** The resources that must complete before this server is changed. */
-  gate: PrerequisiteResources;
 }
 
 /** A server with keepalived and HAProxy on the external and internal networks. Also its datacenter's SSH jump host. */
@@ -56,7 +53,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
         ...context.content(node),
       },
       { parent: this },
-      afterHostKeyInstalled(node.id, machine, context, args.gate),
+      planPushOrder(node.id, machine, context, args),
     );
     const transition = context.change.backendTransition;
     const isDue = isBackendTransitionDue(transition);

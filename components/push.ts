@@ -5,6 +5,8 @@ import type { ConfigFile } from "../core/base/file.ts";
 import { bundleFiles } from "../core/push/render/bundle.ts";
 import { FLOATING_IP_RULES_FILE } from "../core/push/render/nftables.ts";
 import { FIREWALL_FILE } from "../core/state/ServerFiles.ts";
+import type { ClusterContext, ServerOrder } from "./context.ts";
+import { afterHostKeyInstalled } from "./login.ts";
 import type { Machine } from "./machines/machine.ts";
 import { uploadRelease, type ReleaseUploadArgs } from "./release.ts";
 import {
@@ -14,6 +16,7 @@ import {
   withTimeout,
   runOnCreateOnly,
   declareRemoteCommand,
+  declareOneTimeCommand,
 } from "./remote.ts";
 import type { NodeScripts } from "./scripts.ts";
 import type { PushStep } from "../core/state/deployed.ts";
@@ -34,7 +37,7 @@ export interface ServerDeploymentArgs {
   files: ConfigFile[];
   secrets: ConfigFile[];
   /** The events, such as a resize, after which a server's files are pushed again even if they are unchanged. */
-  change: Pick<Change, "pushTriggers">;
+  change: Pick<Change, "pushTriggers" | "packageInstalls">;
   /** Who last changed the configuration files, for the change history on the server. */
   configAuthor: string | undefined;
   /**
@@ -46,6 +49,28 @@ export interface ServerDeploymentArgs {
   delivery?: ReleaseUploadArgs;
   /** For an application server on a routed network, the text of {@link FLOATING_IP_RULES_FILE}. */
   floatingIpRules?: pulumi.Output<string>;
+}
+
+/** What the steps of a push wait for. */
+export interface PushOrder {
+  /** Precedes all steps. */
+  start: pulumi.Input<pulumi.Resource[]>;
+  /** Precedes the steps that change what the server runs. Absent if `start` does: only a new server starts early. */
+  turn?: pulumi.Input<pulumi.Resource[]>;
+}
+
+/** Decides when a server's push starts. If `turn` is given, the server also waits for it to resolve. */
+export function planPushOrder(
+  id: string,
+  machine: Machine,
+  context: ClusterContext,
+  { reachable, gate, turn }: ServerOrder & { turn?: Promise<unknown> | undefined },
+): PushOrder {
+  const inTurn = (resources: pulumi.Input<pulumi.Resource[]>): pulumi.Input<pulumi.Resource[]> =>
+    turn ? pulumi.output(turn.then(() => true)).apply(() => pulumi.output(resources)) : resources;
+  return context.change.packageInstalls[id]?.isDue === true
+    ? { start: afterHostKeyInstalled(id, machine, context, reachable), turn: inTurn(gate) }
+    : { start: inTurn(afterHostKeyInstalled(id, machine, context, gate)) };
 }
 
 export interface BootstrapStep {
@@ -74,9 +99,9 @@ export function pushToServer(
   name: string,
   args: ServerDeploymentArgs,
   opts: { parent: pulumi.Resource },
-  dependencies: pulumi.Input<pulumi.Resource[]>,
+  order: PushOrder,
 ): pulumi.Resource {
-  return prepareConfigPush(name, args, opts, dependencies).pushConfig([]);
+  return prepareConfigPush(name, args, opts, order).pushConfig([]);
 }
 
 /** Reloads the firewall only if it already includes the rules. Otherwise, the configuration push loads them. */
@@ -94,12 +119,15 @@ export function prepareConfigPush(
   name: string,
   args: ServerDeploymentArgs,
   opts: { parent: pulumi.Resource },
-  dependencies: pulumi.Input<pulumi.Resource[]>,
+  { start, turn }: PushOrder,
 ): PreparedConfigPush {
   const sudo = sudoPrefix(args.machine.ssh);
-  const scripts = installScripts(name, args, opts, dependencies);
+  const scripts = installScripts(name, args, opts, start);
   const adoption = adoptHost(name, args, { ...opts, dependsOn: [scripts] });
-  const ready = adoption ? [scripts, adoption] : [scripts];
+  const installed = adoption ? [scripts, adoption] : [scripts];
+  const bundle = args.scripts.abridgeBundle(bundleFiles(args.files));
+  const prepared = [...installed, ...installPackages(name, args, bundle, opts, installed)];
+  const ready = turn ? pulumi.output(turn).apply((others) => [...prepared, ...others]) : prepared;
   const secrets = declareRemoteCommand(
     `${name}-secrets`,
     {
@@ -113,7 +141,7 @@ export function prepareConfigPush(
   const bootstrap =
     args.bootstrapStep &&
     allowServerToBootstrapCluster(args.machine, args.bootstrapStep, { ...opts, dependsOn: ready });
-  const release = args.delivery && uploadRelease(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
+  const release = args.delivery && uploadRelease(name, args.delivery, args.machine, { ...opts, dependsOn: prepared });
   const { volumeArguments } = args.machine;
   const volume =
     volumeArguments &&
@@ -139,7 +167,7 @@ export function prepareConfigPush(
       `${name}-config`,
       {
         script: formatPushStep(name, "config", formatPushCommand(args.role, "files", args.configAuthor), args),
-        stdin: args.scripts.abridgeBundle(bundleFiles(args.files)),
+        stdin: bundle,
         attempts: SSH_CONNECT_ATTEMPTS.booting,
       },
       args.machine,
@@ -167,6 +195,21 @@ function installScripts(
   const install = formatPushStep(name, "scripts", formatInstallCommand(args.role, args.scripts.version), args);
   const run = { script: withLogin(install, login), attempts: SSH_CONNECT_ATTEMPTS.booting };
   return declareRemoteCommand(`${name}-scripts`, run, args.machine, { ...opts, dependsOn: [copied] });
+}
+
+/** Installs a new server's packages, which takes longer than the rest of its push. */
+function installPackages(
+  name: string,
+  { change, role, machine }: ServerDeploymentArgs,
+  bundle: string,
+  opts: { parent: pulumi.Resource },
+  dependencies: pulumi.Resource[],
+): pulumi.Resource[] {
+  const step = change.packageInstalls[name];
+  if (!step) return [];
+  const script = withTimeout(formatPushCommand(role, "packages"));
+  const args = { ssh: machine.ssh, script, stdin: bundle, attempts: SSH_CONNECT_ATTEMPTS.booting, ...step };
+  return [declareOneTimeCommand(`${name}-packages`, args, opts, dependencies)];
 }
 
 /**

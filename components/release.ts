@@ -1,5 +1,6 @@
+import type * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import { listReleaseNameInputs, type Release } from "../core/tiers/app/release.ts";
+import { listReleaseNameInputs, type Release, type ReleaseArchive } from "../core/tiers/app/release.ts";
 import type { Machine } from "./machines/machine.ts";
 import {
   sudoPrefix,
@@ -15,6 +16,8 @@ export interface ReleaseUploadArgs {
   release: Release;
   /** Whether the server already has the application release. If so, even new SSH settings cause no upload. */
   isAlreadyUploaded: boolean;
+  /** Whether the server is new, and a healthy server of its group has the release. */
+  canCopyFromPeer: boolean;
 }
 
 /** Where the release archive is uploaded on a server, relative to the SSH user's home directory. */
@@ -47,12 +50,10 @@ const NO_OP_UPLOAD_STEPS: ReleaseUploadSteps = {
  */
 export function uploadRelease(
   id: string,
-  { release, isAlreadyUploaded }: ReleaseUploadArgs,
+  { release, isAlreadyUploaded, canCopyFromPeer }: ReleaseUploadArgs,
   machine: Machine,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource | undefined {
-  const steps = isAlreadyUploaded ? NO_OP_UPLOAD_STEPS : buildUploadSteps(release, sudoPrefix(machine.ssh));
-  if (!steps) return undefined;
   const ignoreIfSupplied = (inputs: string[]): pulumi.CustomResourceOptions =>
     isAlreadyUploaded ? { ignoreChanges: inputs } : {};
   const run = (name: string, script: pulumi.Input<string>, after: pulumi.CustomResourceOptions) =>
@@ -61,6 +62,16 @@ export function uploadRelease(
       ...after,
       ...ignoreIfSupplied(REMOTE_RESOURCE_INPUT_NAMES.command),
     });
+  const sudo = sudoPrefix(machine.ssh);
+  const query = release.buildArchive && run(`${id}-release-architecture`, "dpkg --print-architecture", {});
+  const planSteps = (): ReleaseUploadSteps | undefined => {
+    if (isAlreadyUploaded) return NO_OP_UPLOAD_STEPS;
+    if (!query) return release.archive && planArchiveSteps(release.path, release.archive, sudo);
+    // Another build might differ from the image that the group runs.
+    return canCopyFromPeer ? planPeerSteps(release) : planBuildSteps(release, query, sudo);
+  };
+  const steps = planSteps();
+  if (!steps) return undefined;
   const diskCheck = run(`${id}-release-room`, steps.checkDiskSpace, {});
   const { source, unpack } = steps.planCopy(diskCheck.stdout);
   const options = { ...opts, dependsOn: [diskCheck], ...ignoreIfSupplied(REMOTE_RESOURCE_INPUT_NAMES.copy) };
@@ -74,8 +85,43 @@ export function uploadRelease(
   return run(`${id}-release`, unpack, { dependsOn: [copied] });
 }
 
-function buildUploadSteps({ path, archive }: Release, sudo: string): ReleaseUploadSteps | undefined {
-  if (!archive) return undefined;
+/** Uploads nothing, but records in the state that the server has the release; see take-release.sh. */
+function planPeerSteps({ path }: Release): ReleaseUploadSteps {
+  const unpack = `: ${formatReleaseCommand("bring-release.sh", path)} is left to a peer`;
+  return { checkDiskSpace: "true", planCopy: () => ({ source: PLACEHOLDER_SOURCE, unpack }) };
+}
+
+/** Builds the image once the server has named its architecture. A preview builds nothing. */
+function planBuildSteps(release: Release, query: command.remote.Command, sudo: string): ReleaseUploadSteps {
+  const { from, path, buildArchive } = release;
+  const withoutImage = (script: string): ReleaseUploadSteps => ({
+    checkDiskSpace: script,
+    planCopy: () => ({ source: PLACEHOLDER_SOURCE, unpack: script }),
+  });
+  if (pulumi.runtime.isDryRun()) return withoutImage(`: builds ${path} from ${from}, and uploads it`);
+  const showProgress = (text: string): void => void pulumi.log.info(text.trimEnd(), query, undefined, true);
+  const built = pulumi.unsecret(query.stdout).apply(async (architecture) => {
+    try {
+      return planArchiveSteps(path, await buildArchive!(architecture.trim(), showProgress), sudo);
+    } catch (error) {
+      await pulumi.log.error(`${from} ${(error as Error).message}`, query);
+      // A failed step stops the rollout in order, which an error of the program would not.
+      return withoutImage("echo 'The image was not built. Fix the cause, and run pulumi up again.' >&2; exit 1");
+    }
+  });
+  return {
+    checkDiskSpace: built.apply(({ checkDiskSpace }) => pulumi.output(checkDiskSpace)),
+    planCopy: (output) => {
+      const copy = built.apply(({ planCopy }) => planCopy(output));
+      return {
+        source: copy.apply(({ source }) => source as pulumi.asset.FileAsset),
+        unpack: copy.apply(({ unpack }) => pulumi.output(unpack)),
+      };
+    },
+  };
+}
+
+function planArchiveSteps(path: string, archive: ReleaseArchive, sudo: string): ReleaseUploadSteps {
   const { kind, kib, packedWithout } = archive;
   const whole = packedWithout ? undefined : pulumi.output(archive.packed());
   const [check, unpack] = (["release-room.sh", "bring-release.sh"] as const).map(

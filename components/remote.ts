@@ -172,7 +172,9 @@ function toConnectionArgs(ssh: SshConnection, dialErrorLimit: number): command.t
 /** Repeats a command's `warning:` lines in Pulumi's diagnostics, which omit the output of a command that succeeded. */
 export function reportCommandWarnings(resource: pulumi.Resource): void {
   if (pulumi.runtime.isDryRun() || !command.remote.Command.isInstance(resource)) return;
-  resource.stdout.apply((output: string | undefined) => {
-    for (const warning of output?.match(/(?<=^warning: ).+/gm) ?? []) void pulumi.log.warn(warning, resource);
+  // As the stack's messages, they stay above the cause of a later failure.
+  pulumi.all([resource.urn, resource.stdout]).apply(([urn, output]: [string, string | undefined]) => {
+    for (const warning of output?.match(/(?<=^warning: ).+/gm) ?? [])
+      void pulumi.log.warn(`${urn.split("::").at(-1)!}: ${warning}`);
   });
 }

@@ -15,7 +15,7 @@ import { createRolloutRecord } from "../core/diff/rollout.ts";
 import { describeRootSecretRotation } from "../core/diff/rootSecret.ts";
 import { describeScriptUpgrade } from "../core/diff/scriptVersions.ts";
 import { summarizeDiff } from "../core/diff/summarizeDiff.ts";
-import { listUntouchedServers } from "../core/diff/untouchedServers.ts";
+import { fingerprintSecretFiles, listUntouchedServers } from "../core/diff/untouchedServers.ts";
 import { Cluster, type ClusterArgs } from "../components/cluster.ts";
 import type { FrontNetwork } from "../components/openstack/frontNetwork.ts";
 import { describePlan, type ClusterSummary } from "../core/plan/describe.ts";
@@ -26,6 +26,8 @@ import { describeReleaseChanges } from "../core/tiers/app/release.ts";
 import { checkFlavorsExist } from "./checks/flavors.ts";
 import { guardReplacements } from "./cloud/guardReplacements.ts";
 import { keepRetiredFlavors } from "./cloud/retiredFlavors.ts";
+import { watchSteps } from "./ending/runEnding.ts";
+import { describePartialUpdate, limitClusterArgs } from "./limitToTargets.ts";
 import type { LoadedStack } from "./loadStack.ts";
 import type { RunOptions } from "./options.ts";
 import type { ChangeReadyToDeploy } from "./prepareCloud.ts";
@@ -68,16 +70,19 @@ export function declareCluster(
   const { change, history, runNote } = diff;
   const bundles = renderConfigTextByServer(plan, nodeFiles.samples);
   const derived = DerivedSecrets.of(secrets, plan);
-  printChangeSummary(stack, change, bundles, derived);
+  if (stack.partial) void pulumi.log.info(describePartialUpdate(stack, change, bundles));
+  else printChangeSummary(stack, change, bundles, derived);
 
   const begun: RolloutRecord = {
     ...compactRolloutRecord(createRolloutRecord(plan, change, deployed, nodeFiles.samples), deployed),
     by: history.author,
     secrets: fingerprintSecrets(plan, secrets, derived),
+    secretFiles: fingerprintSecretFiles(plan, secrets, derived),
     ...(runNote !== undefined && { note: runNote }),
   };
-  if (!options.isTargetedRun) begun.untouched = listUntouchedServers(plan, change, deployed, begun, nodeFiles);
+  if (!options.isPortRepair) begun.untouched = listUntouchedServers(plan, change, deployed, begun, nodeFiles);
   const transformations = [
+    watchSteps([...listServers(plan), ...deployed.servers]),
     guardReplacements(change.irreplaceable, options.openCloudSession, async ({ kind, server }) => {
       const lost = listServers(plan).filter(({ id }) => kind === "server" && id === server);
       failOnProblems(await checkFlavorsExist(lost));
@@ -99,7 +104,8 @@ export function declareCluster(
     mayDestroy: change.permissions.valid.mayDestroy,
     isProtected: options.isProtected,
   };
-  const cluster = new Cluster("cluster", args, { ...placeComponent(CLUSTER_TYPE, stack, options), transformations });
+  const opts = { ...placeComponent(CLUSTER_TYPE, stack, options), transformations };
+  const cluster = new Cluster("cluster", { ...args, ...limitClusterArgs(stack, args, options) }, opts);
   const { vips, urls, servers, listeners, ssh, quorumRisk } = describePlan(plan);
   const outputs = {
     vips,

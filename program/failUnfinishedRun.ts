@@ -1,5 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import * as runtimeState from "@pulumi/pulumi/runtime/state.js";
+import { finishFailedRun } from "./ending/runEnding.ts";
 
 /** The exit code with which a program tells Pulumi that its failure has already been reported. */
 const ALREADY_REPORTED = 32;
@@ -28,8 +29,11 @@ export function failUnfinishedRun(): void {
   requireSuccess("its main function has not returned", pulumi.isSecret(stack.outputs)).catch(() => undefined);
 
   // This runs before the SDK's report, which waits for the event loop to empty a second time.
+  let isEnding = false;
   process.on("beforeExit", () => {
-    if (describeUnfinishedWork() !== undefined) process.exit();
+    if (isEnding) process.exit();
+    isEnding = describeUnfinishedWork() !== undefined;
+    if (isEnding) void finishFailedRun().finally(() => process.exit());
   });
   process.on("exit", () => {
     const cause = describeUnfinishedWork();

@@ -7,9 +7,11 @@ import type { Deployed } from "../core/state/deployed.ts";
 import { addressesInUse } from "../core/diff/addressesInUse.ts";
 import { interruptedRunMessage } from "../core/diff/checkDiff.ts";
 import { assignDbMigrationServers } from "../core/tiers/app/diff/releases.ts";
+import type { PartialUpdate } from "../core/diff/partialUpdate.ts";
 import { withSecretVersions } from "../core/diff/rootSecret.ts";
 import { deployedLayout } from "../core/diff/deployedLayout.ts";
 import { checkNewGroupDatabases } from "../core/tiers/database/diff/groupDatabases.ts";
+import { keepDatabaseShares } from "../core/tiers/database/diff/keepDatabaseShares.ts";
 import { checkApplicationDataProtection } from "../core/config/dataProtection.ts";
 import { getStackFilePath, readOtherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles.ts";
 import { readProjectFile, readStackFile } from "../core/config/readStackFile.ts";
@@ -43,6 +45,8 @@ export interface LoadedStack {
   replan: (allocated: DeployedFrontNetwork) => Plan;
   /** Set by protectAppGroups.ts. */
   restartGuard?: RestartGuard;
+  /** Set by limitToTargets.ts. */
+  partial?: PartialUpdate;
 }
 
 /**
@@ -72,7 +76,10 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
 
   const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed, secrets);
   const completePlan = (base: Plan): Plan =>
-    assignDbMigrationServers(addReleasePathsToPlan(withSecretVersions(base, secrets, deployed), releases), deployed);
+    assignDbMigrationServers(
+      addReleasePathsToPlan(withSecretVersions(keepDatabaseShares(base, deployed), secrets, deployed), releases),
+      deployed,
+    );
   const plan = completePlan(loaded.plan);
   const replan = (allocated: DeployedFrontNetwork): Plan => {
     const layout = deployedLayout({ ...deployed, routed: { ...deployed.routed, ...allocated } });

@@ -5,6 +5,7 @@ import { listServers } from "../core/plan/plan.ts";
 import { DerivedSecrets } from "../core/secrets/derive.ts";
 import { DEPLOY_SETTINGS_FILE } from "../core/tiers/app/deployKeys.ts";
 import type { DeploymentHistoryCheck } from "./checks/runHistory.ts";
+import { leaveRun, listFailedServers } from "./ending/runEnding.ts";
 import type { LoadedStack } from "./loadStack.ts";
 import type { RunOptions } from "./options.ts";
 import type { RecordedSshConnection } from "../core/state/inventory.ts";
@@ -34,13 +35,16 @@ export async function lockCluster<Checked extends { history: DeploymentHistoryCh
     stack: stack.name,
     command: "up",
     warn: (text) => void pulumi.log.warn(text),
-    onLost: (message) => void pulumi.log.error(message).finally(() => process.exit(1)),
+    onLost: (message) => void leaveRun(pulumi.log.error(message)).finally(() => process.exit(1)),
   });
   try {
     const [diff] = await Promise.all([checks, lock.acquire()]);
     lock.start(formatShortCommit(diff.history.author) ?? "");
     // failUnfinishedRun.ts has set the exit code if a step failed or the engine died.
-    process.once("exit", () => void (process.exitCode ? lock.finish("failed", false) : lock.finish("ok", true)));
+    process.once(
+      "exit",
+      () => void (process.exitCode ? lock.finish("failed", false, listFailedServers()) : lock.finish("ok", true)),
+    );
     return diff;
   } catch (error) {
     lock.close();

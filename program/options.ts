@@ -1,6 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { RUN_ENV_VARIABLES } from "../core/base/switches.ts";
-import { readReplaceTargets } from "../clients/pulumi/readReplaceTargets.ts";
+import type { PulumiTargets } from "../core/base/urnPatterns.ts";
+import { readTargets } from "../clients/pulumi/readTargets.ts";
 import { resolveCloudAccess, CloudSession } from "../clients/openstack/session.ts";
 
 /** Where the cluster's resources go in a user's program. */
@@ -16,13 +17,16 @@ export interface RunOptions extends ClusterPlacement {
   isRecoveryRun: boolean;
   /** True for `pulumi preview` and `ha-cluster recover`: this program changes nothing and connects to no server. */
   isReadOnly: boolean;
+  /** Whether Pulumi leaves some of the servers alone. limitToTargets.ts also sets it. */
   isTargetedRun: boolean;
+  isPortRepair: boolean;
   isLockHeld: boolean;
   mayRestartLastHealthy: boolean;
   lostServers: string[];
   serversToReplace: string[];
   /** The URNs that were passed to `pulumi up --replace`. */
   replaceTargets: string[];
+  targets: PulumiTargets;
   rebuiltServers: string[];
   unhealthyServers: string[];
   overwriteRun: string | undefined;
@@ -47,16 +51,19 @@ export function readRunOptions(env: NodeJS.ProcessEnv, provider = readDefaultPro
 
   const isPreview = pulumi.runtime.isDryRun();
   const isRecoveryRun = isOn("recoveryRun");
+  const targets = readTargets();
   return {
     isPreview,
     isRecoveryRun,
     isReadOnly: isPreview || isRecoveryRun,
     isTargetedRun: isOn("targetedRun"),
+    isPortRepair: isOn("targetedRun"),
     isLockHeld: isOn("lockHeld"),
     mayRestartLastHealthy: isOn("restartLastHealthy"),
     lostServers: list("lostServers"),
     serversToReplace: list("serversToReplace"),
-    replaceTargets: readReplaceTargets(),
+    replaceTargets: targets.replaced,
+    targets,
     rebuiltServers: list("rebuiltServers"),
     unhealthyServers: list("unhealthyServers"),
     overwriteRun: text("overwriteRun"),

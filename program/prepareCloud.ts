@@ -47,7 +47,7 @@ export async function prepareCloud(
 
   if (change.growing.length > 0 && !options.isTargetedRun)
     failOnProblems(await growBootVolumes(change.growing, listLockServers(stack, options), await openCloudSession()));
-  failOnProblems(await addPortAddresses(plan, change, openCloudSession));
+  if (!options.isTargetedRun) failOnProblems(await addPortAddresses(plan, change, openCloudSession));
   void watchServerFailures(change, openCloudSession, logWarnings);
   return { ...diff, change, cloud, runNote: await diff.history.recordRunInCloud() };
 }

@@ -6,6 +6,7 @@ import type { RestartGuard } from "../components/appServer.ts";
 import { RUN_ENV_VARIABLES } from "../core/base/switches.ts";
 import { assignDbMigrationServers } from "../core/tiers/app/diff/releases.ts";
 import type { Plan } from "../core/plan/plan.ts";
+import { reportingRefusal } from "./ending/runEnding.ts";
 import type { LoadedStack } from "./loadStack.ts";
 import { listLockServers } from "./lockCluster.ts";
 import type { RunOptions } from "./options.ts";
@@ -57,7 +58,7 @@ export async function protectAppGroups(stack: LoadedStack, options: RunOptions):
       ...stack,
       plan: reassign(plan),
       replan: (allocated) => reassign(stack.replan(allocated)),
-      ...(!options.mayRestartLastHealthy && { restartGuard }),
+      ...(!options.mayRestartLastHealthy && { restartGuard: reportingRefusal(restartGuard) }),
     },
     { ...options, unhealthyServers },
   ];

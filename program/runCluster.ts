@@ -5,6 +5,7 @@ import { checkChange } from "./checkChange.ts";
 import { lookupOptions } from "./cloud/provider.ts";
 import { type DeclaredCluster, declareCluster } from "./declareCluster.ts";
 import { declareRoutedCluster } from "./declareRoutedCluster.ts";
+import { checkTargets, limitToTargets } from "./limitToTargets.ts";
 import { loadStack } from "./loadStack.ts";
 import { lockCluster } from "./lockCluster.ts";
 import { type ClusterPlacement, readRunOptions } from "./options.ts";
@@ -26,8 +27,9 @@ export async function runCluster({
     throw new pulumi.RunError("Stopped after reporting the cluster's arguments.");
   }
   lookupOptions.parent = placement.parent;
-  const [stack, options] = await protectAppGroups(await loadStack(given, config), given);
+  const [stack, options] = await protectAppGroups(...limitToTargets(await loadStack(given, config), given));
   const diff = await lockCluster(stack, options, checkChange(stack, options));
+  checkTargets(stack, diff.change);
   const prepared = await prepareCloud(stack, diff, options);
   if (stack.plan.external.routed) return declareRoutedCluster(stack, prepared, options);
   return declareCluster(stack, prepared, options);

@@ -32,9 +32,9 @@ function isOwnFrame(frame: NodeJS.CallSite): boolean {
 }
 
 // The SDK records `new Error().stack` for every promise and resource. Apply source maps only to real errors.
-// Omit our own frames, because Pulumi would quote their source lines below the error of a failed resource.
+// Our own resources get no trace, because Pulumi would quote its source lines below the error of a failed step.
 const formatWithSourceMaps = Error.prepareStackTrace.bind(Error);
 Error.prepareStackTrace = (error, frames): unknown =>
   error.constructor === Error && error.message === ""
-    ? ["Error", ...frames.filter((frame) => !isOwnFrame(frame)).map(String)].join("\n    at ")
+    ? ["Error", ...(frames.some(isOwnFrame) ? [] : frames.map(String))].join("\n    at ")
     : formatWithSourceMaps(error, frames);

@@ -1,4 +1,4 @@
-import type { Stack } from "./stack.ts";
+import { exportStackState, type Stack } from "./stack.ts";
 import { type SshAccess, buildSshAccess } from "./sshAccess.ts";
 import type { StateResource, ExportedDeployment } from "../../core/state/resources.ts";
 import { parseDeployedState } from "../../core/state/parseState.ts";
@@ -28,11 +28,6 @@ export function parseDeployedCluster(resources: readonly StateResource[]): Deplo
 /** Opens SSH access to the servers, using the connections recorded in the state. */
 export function openSshToDeployedServers({ sshAccess }: DeployedCluster, options?: SshClientOptions): SshClient {
   return new SshClient(sshAccess, options);
-}
-
-/** Returns the output of `pulumi stack export`. Secrets stay encrypted without `--show-secrets`. */
-export function exportStackState(stack: Stack, ...options: "--show-secrets"[]): Promise<string> {
-  return stack.runOrThrow(["stack", "export", ...options, "--stack", stack.options.name]);
 }
 
 export function parseStateResources(text: string): StateResource[] {

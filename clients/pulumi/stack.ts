@@ -2,7 +2,6 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { PULUMI_CONFIG_PREFIX, parseConfigValue } from "../../core/config/engineValues.ts";
 import type { Deployed } from "../../core/state/deployed.ts";
-import { parseDeployedState } from "../../core/state/parseState.ts";
 import type { ExportedDeployment } from "../../core/state/resources.ts";
 import { exec, type ExecOptions, execOrThrow, type ExecResult } from "../process/exec.ts";
 import { findProjectFolder, PACKAGE_ROOT } from "../project.ts";
@@ -128,6 +127,11 @@ export class Stack {
   }
 }
 
+/** Returns the output of `pulumi stack export`. Secrets stay encrypted without `--show-secrets`. */
+export function exportStackState(stack: Stack, ...options: "--show-secrets"[]): Promise<string> {
+  return stack.runOrThrow(["stack", "export", ...options, "--stack", stack.options.name]);
+}
+
 async function readSelectedStack(cwd: string, env: NodeJS.ProcessEnv): Promise<string> {
   const { code, stdout, stderr } = await exec("pulumi", ["stack", "--show-name", "--non-interactive"], { cwd, env });
   if (code === 0) return stdout.trim();
@@ -169,11 +173,16 @@ export async function buildPulumiEnvironment(options: Omit<StackOptions, "name">
  */
 export async function readState(stack: string, options: ExecOptions = {}): Promise<Deployed> {
   const args = ["stack", "export", "--stack", stack, "--non-interactive"];
-  const { code, stdout, stderr } = await exec("pulumi", args, options).catch((error: unknown) => {
+  const exported = exec("pulumi", args, options).catch((error: unknown) => {
     throw (error as NodeJS.ErrnoException).code === "ENOENT"
       ? new Error("pulumi is not on PATH", { cause: error })
       : error;
   });
+  // The parser takes long to load, so a command starts Pulumi first.
+  const [{ code, stdout, stderr }, { parseDeployedState }] = await Promise.all([
+    exported,
+    import("../../core/state/parseState.ts"),
+  ]);
   if (code !== 0) throw new Error(stderr.trim().replace(/^error: /, ""));
   const { deployment } = JSON.parse(stdout) as { deployment: ExportedDeployment };
   return parseDeployedState(deployment.resources ?? [], deployment.pending_operations);

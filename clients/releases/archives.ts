@@ -1,12 +1,14 @@
 import { createHash } from "node:crypto";
-import { constants, createReadStream, statSync } from "node:fs";
+import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { crc32, createGunzip } from "node:zlib";
 import { entries, type ReadEntry } from "tar";
 import { type Entry, openPromise as openZip, type Options } from "yauzl";
-import type { PackedArchive, Release, ReleaseArchive } from "../../core/tiers/app/release.ts";
+import { quote } from "../../core/config/schema/messages.ts";
+import type { PackedArchive, Release } from "../../core/tiers/app/release.ts";
 
 /** A file, link or empty folder of an application release. */
 export interface ReleaseEntry {
@@ -16,15 +18,32 @@ export interface ReleaseEntry {
   bytes: number;
 }
 
-export interface ReleaseContents extends Pick<Release, "image"> {
+export interface ReleaseContents extends Pick<Release, "image" | "archive" | "buildArchive"> {
   entries: ReleaseEntry[];
-  archive: ReleaseArchive;
 }
+
+/** Opening a stream takes longer than reading a small file. */
+const MAX_UNSTREAMED_BYTES = 2 ** 20;
 
 export async function hashStream(stream: AsyncIterable<Uint8Array> | Buffer[]): Promise<string> {
   const hash = createHash("sha256");
   for await (const chunk of stream) hash.update(chunk);
   return hash.digest("hex");
+}
+
+export async function readReleaseEntry(folder: string, path: string): Promise<ReleaseEntry> {
+  const file = join(folder, path);
+  const stats = lstatSync(file);
+  if (stats.isDirectory()) return { path: `${path}/`, fingerprint: "", bytes: 0 };
+  if (stats.isSymbolicLink()) return { path, fingerprint: `-> ${readlinkSync(file)}`, bytes: 0 };
+  if (!stats.isFile()) throw new Error(`contains ${quote(path)}, which is not a file, a folder or a link`);
+  const content = stats.size > MAX_UNSTREAMED_BYTES ? createReadStream(file) : [readFileSync(file)];
+  return { path, fingerprint: formatFileFingerprint(await hashStream(content), stats.mode), bytes: stats.size };
+}
+
+/** Describes a file by its digest and executable bit, the only part of the mode that the servers keep. */
+export function formatFileFingerprint(sha256: string, mode: number): string {
+  return `${sha256}${(mode & 0o100) === 0 ? "" : " runs"}`;
 }
 
 export async function readArchiveHashAndSize(path: string): Promise<PackedArchive> {

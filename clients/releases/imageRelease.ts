@@ -1,6 +1,8 @@
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { hash } from "node:crypto";
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { create } from "tar";
+import type { Problem } from "../../core/config/problems.ts";
 import type { AppServers } from "../../core/config/spec.ts";
 import { REGISTRY_PASSWORD_VARIABLE } from "../../core/tiers/app/container/container.ts";
 import {
@@ -8,9 +10,11 @@ import {
   IMAGE_LAYOUT_FOLDER,
   type ImageReference,
 } from "../../core/tiers/app/container/imageReference.ts";
-import type { PackedArchive } from "../../core/tiers/app/release.ts";
+import type { PackedArchive, ReleaseArchive } from "../../core/tiers/app/release.ts";
 import { createPrivateFolder } from "../process/privateFolder.ts";
-import { readArchiveHashAndSize, type ReleaseContents } from "./archives.ts";
+import { readArchiveHashAndSize, readReleaseEntry, type ReleaseContents } from "./archives.ts";
+import { describePrivateFiles, readBuildContext } from "./buildContext.ts";
+import { BUILDER_HINT, buildImage, findImageBuilder } from "./buildImage.ts";
 import { readImageArchive } from "./readImageArchive.ts";
 import { resolveImageDigest } from "./resolveImageDigest.ts";
 
@@ -18,7 +22,7 @@ import { resolveImageDigest } from "./resolveImageDigest.ts";
 const REFERENCE_KIB = 12;
 
 /**
- * Reads the release of a group that runs images, from a registry or from the path of an archive.
+ * Reads the release of a group that runs images, from a registry or from the path of an archive or a folder.
  *
  * @param secrets the group's secrets. Without them, a tag is not resolved.
  */
@@ -27,7 +31,8 @@ export async function readImageRelease(
   { registry }: Pick<AppServers, "registry">,
   secrets: Readonly<Record<string, string>> | undefined,
 ): Promise<ReleaseContents> {
-  if (typeof source === "string") return readArchivedImage(source);
+  if (typeof source === "string")
+    return statSync(source).isDirectory() ? readDockerfileRelease(source) : readArchivedImage(source);
   const login = registry && { user: registry.user, password: secrets?.[REGISTRY_PASSWORD_VARIABLE] ?? "" };
   const digest = source.digest ?? (secrets && (await resolveImageDigest(source, login)));
   const image = formatImageReference({ ...source, ...(digest !== undefined && { digest }) });
@@ -43,7 +48,41 @@ export async function readImageRelease(
   };
 }
 
-async function readArchivedImage(file: string): Promise<ReleaseContents> {
+/** The release is named after the build's inputs, so that nothing is built unless a server needs the image. */
+async function readDockerfileRelease(folder: string): Promise<ReleaseContents> {
+  const context = readBuildContext(folder);
+  const { dockerfile, paths } = context;
+  // The prefix gives the image another name than the same folder has under another runtime.
+  const instructions = `image of ${readFileSync(join(folder, dockerfile), "utf8")}`;
+  const entries = [{ path: dockerfile, fingerprint: hash("sha256", instructions), bytes: 0 }];
+  for (const path of paths) if (path !== dockerfile) entries.push(await readReleaseEntry(folder, path));
+  const builds = new Map<string, Promise<ReleaseArchive>>();
+  return {
+    entries,
+    buildArchive: (architecture, echo) =>
+      builds.getOrInsertComputed(architecture, async () => {
+        const { archive } = await readArchivedImage(await buildImage(context, architecture, echo));
+        return archive;
+      }),
+  };
+}
+
+/** @returns problems whose causes continue a sentence about the folder */
+export async function checkDockerfileRelease(
+  folder: string,
+  paths: string[],
+  needsBuilder: boolean,
+): Promise<Omit<Problem, "path">[]> {
+  const cause = describePrivateFiles({ folder, paths });
+  const problems = cause === undefined ? [] : [{ cause, hint: "add them to the folder's .dockerignore" }];
+  if (needsBuilder)
+    await findImageBuilder().catch((error: unknown) =>
+      problems.push({ cause: (error as Error).message, hint: BUILDER_HINT }),
+    );
+  return problems;
+}
+
+async function readArchivedImage(file: string): Promise<ReleaseContents & { archive: ReleaseArchive }> {
   const { blobs, ids, writeRelease } = await readImageArchive(file);
   // Most servers lack the same layers.
   const archives = new Map<string, Promise<PackedArchive>>();

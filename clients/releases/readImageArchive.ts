@@ -22,24 +22,47 @@ export interface ImageArchive {
 }
 
 interface ArchiveFile extends ImageBlob {
-  /** The whole content of a small file, or else its first bytes. */
+  /** The whole content of a JSON file, or else its first bytes. */
   head: Buffer;
 }
 
 type FindFile = (path: string) => ArchiveFile | undefined;
-type Image = { config: ArchiveFile; layers: ArchiveFile[] };
 
-const MAX_JSON_BYTES = 2 ** 20;
+/** An image as a manifest names it. Its files may be missing. */
+interface ListedImage {
+  tag: string;
+  configPath: string;
+  layerPaths: string[];
+}
+
+interface Image {
+  tag: string;
+  platform: string;
+  config: ArchiveFile;
+  layers: ArchiveFile[];
+}
+
+const MAX_JSON_MIB = 16;
+/** Tools write at most three levels. */
+const MAX_INDEX_DEPTH = 8;
 const OCI_TYPE = "application/vnd.oci.image";
+const CONFIG_TYPES = [`${OCI_TYPE}.config.v1+json`, "application/vnd.docker.container.image.v1+json"];
 const COMPRESSION_BY_MAGIC = { "1f8b": "+gzip", "28b52ffd": "+zstd" };
 
-const descriptorSchema = z.object({ digest: z.string() });
-const dockerManifestSchema = z.array(z.object({ Config: z.string(), Layers: z.array(z.string()) }));
-const ociManifestSchema = z.union([
-  z.object({ manifests: z.array(descriptorSchema) }),
-  z.object({ config: descriptorSchema, layers: z.array(descriptorSchema) }),
-]);
-const configSchema = z.object({ os: z.string(), architecture: z.string(), variant: z.string().optional() });
+const descriptorSchema = z.object({
+  digest: z.string(),
+  mediaType: z.string().optional(),
+  annotations: z.record(z.string(), z.string()).nullish(),
+});
+const dockerManifestSchema = z.array(
+  z.object({ Config: z.string(), Layers: z.array(z.string()), RepoTags: z.array(z.string()).nullish() }),
+);
+const ociManifestSchema = z.object({
+  manifests: z.array(descriptorSchema).nullish(),
+  config: descriptorSchema.optional(),
+  layers: z.array(descriptorSchema).nullish(),
+});
+const configSchema = z.object({ os: z.string(), architecture: z.string(), variant: z.string() }).partial();
 
 /** @throws an error whose message continues a sentence about the file */
 export async function readImageArchive(file: string): Promise<ImageArchive> {
@@ -86,51 +109,95 @@ async function indexArchive(file: string): Promise<Map<string, ArchiveFile>> {
     if (linkpath !== "") links.push([path, posix.join(type === "Link" ? "." : posix.dirname(path), linkpath)]);
     if (type !== "File") continue;
     const [digest, chunks] = [createHash("sha256"), [] as Uint8Array[]];
+    const isKept = (): boolean => size <= MAX_JSON_MIB * 2 ** 20 && mayBeJson(chunks[0]);
     for await (const chunk of entry.body) {
       digest.update(chunk);
-      if (size <= MAX_JSON_BYTES || chunks.length === 0) chunks.push(chunk);
+      if (chunks.length === 0 || isKept()) chunks.push(chunk);
     }
-    files.set(path, { sha256: digest.digest("hex"), size, head: Buffer.concat(chunks) });
+    const head = Buffer.concat(chunks, isKept() ? size : Math.min(size, 4));
+    files.set(path, { sha256: digest.digest("hex"), size, head });
   }
   for (const [path, target] of links) if (files.has(target)) files.set(path, files.get(target)!);
   return files;
 }
 
+function mayBeJson(start: Uint8Array | undefined): boolean {
+  return /[\s[{]/.test(String.fromCharCode(start?.[0] ?? 0));
+}
+
+/** Returns one image for each Linux platform. */
 function listImages(find: FindFile): Image[] {
   const [docker, oci] = [find("manifest.json"), find("index.json")];
   if (!docker && !oci) throw new Error("is not an image. Create it with `docker save`, and not with `docker export`");
-  const all = oci
-    ? listOciImages(oci, find)
-    : parseJsonFile(docker!, dockerManifestSchema).map(({ Config, Layers }) => requireImage(Config, Layers, find));
-  const byPlatform = new Map<string, Image>();
-  for (const image of all) {
-    const { os, architecture, variant = "" } = parseJsonFile(image.config, configSchema);
-    const platform = `${os}/${architecture}/${variant}`;
-    // BuildKit stores attestations as images of this platform.
-    if (os === "unknown") continue;
-    if ((byPlatform.get(platform) ?? image).config.sha256 !== image.config.sha256)
-      throw new Error(`contains several images for ${os}/${architecture}. Save only one tag`);
-    byPlatform.set(platform, image);
-  }
-  if (byPlatform.size === 0) throw new Error("contains no image");
-  return [...byPlatform.values()];
+  const listed = oci ? listOciImages(oci, find) : listDockerImages(docker!);
+  const findMissing = ({ configPath, layerPaths }: ListedImage): string[] =>
+    [configPath, ...layerPaths].filter((path) => !find(path));
+  const configs = new Map<ArchiveFile, z.infer<typeof configSchema>>();
+  // `docker save` includes the manifests of platforms whose layers were never pulled.
+  const images = listed.flatMap((each): Image[] => {
+    if (findMissing(each).length > 0) return [];
+    const config = find(each.configPath)!;
+    const { os, architecture, variant } = configs.getOrInsertComputed(config, () =>
+      parseJsonFile(config, configSchema),
+    );
+    const platform = [os, architecture, variant].filter(Boolean).join("/");
+    // Older attestations and signatures pose as images, whose system is "unknown" or empty.
+    return os === "linux"
+      ? [{ tag: each.tag, platform, config, layers: each.layerPaths.map((path) => find(path)!) }]
+      : [];
+  });
+  if (images.length > 0) return [...Map.groupBy(images, ({ platform }) => platform).values()].map(chooseVariant);
+  const [missing] = listed.flatMap(findMissing);
+  throw new Error(
+    missing === undefined
+      ? "contains no image for Linux"
+      : `is incomplete, because it lacks ${missing}. Save the image again`,
+  );
 }
 
-function listOciImages(file: ArchiveFile, find: FindFile): Image[] {
-  const manifest = parseJsonFile(file, ociManifestSchema);
+/** Chooses among the images of one platform. If a tag has a zstd variant, the servers get the other one. */
+function chooseVariant(images: readonly Image[]): Image {
+  const usesZstd = ({ layers }: Image): boolean => layers.some((layer) => detectCompression(layer) === "+zstd");
+  const [chosen, ...others] = [...Map.groupBy(images, ({ tag }) => tag).values()].flatMap((variants) =>
+    variants.every(usesZstd) ? variants : variants.filter((each) => !usesZstd(each)),
+  );
+  if (others.some(({ config }) => config.sha256 !== chosen!.config.sha256))
+    throw new Error(`contains several images for ${chosen!.platform}. Save only one tag`);
+  return chosen!;
+}
+
+function listDockerImages(manifest: ArchiveFile): ListedImage[] {
+  return parseJsonFile(manifest, dockerManifestSchema).map(({ Config, Layers, RepoTags }) => ({
+    tag: RepoTags?.[0] ?? "",
+    configPath: Config,
+    layerPaths: Layers,
+  }));
+}
+
+function listOciImages(index: ArchiveFile, find: FindFile): ListedImage[] {
   const toPath = ({ digest }: { digest: string }): string => `blobs/${digest.replace(":", "/")}`;
-  if ("config" in manifest) return [requireImage(toPath(manifest.config), manifest.layers.map(toPath), find)];
-  // An index also lists the platforms that were not saved.
-  return manifest.manifests.flatMap((each) => find(toPath(each)) ?? []).flatMap((each) => listOciImages(each, find));
+  const visited = new Set<ArchiveFile>();
+  function visit(file: ArchiveFile | undefined, tag: string | undefined, depth: number): ListedImage[] {
+    // An index also lists the platforms that were not saved.
+    if (!file || visited.has(file)) return [];
+    if (depth > MAX_INDEX_DEPTH)
+      throw new Error(`has more than ${MAX_INDEX_DEPTH} levels of nested indexes. Save the image again`);
+    visited.add(file);
+    const { manifests, config, layers } = parseJsonFile(file, ociManifestSchema);
+    if (!config)
+      return (manifests ?? []).flatMap((each) =>
+        visit(find(toPath(each)), tag ?? each.annotations?.["org.opencontainers.image.ref.name"], depth + 1),
+      );
+    // Attestations and other artifacts have a configuration of another type.
+    if (config.mediaType !== undefined && !CONFIG_TYPES.includes(config.mediaType)) return [];
+    return [{ tag: tag ?? "", configPath: toPath(config), layerPaths: (layers ?? []).map(toPath) }];
+  }
+  return visit(index, undefined, 0);
 }
 
-function requireImage(config: string, layers: string[], find: FindFile): Image {
-  const missing = [config, ...layers].find((path) => !find(path));
-  if (missing !== undefined) throw new Error(`is incomplete, because it lacks ${missing}. Save the image again`);
-  return { config: find(config)!, layers: layers.map((path) => find(path)!) };
-}
-
-function parseJsonFile<T>({ head }: ArchiveFile, schema: z.ZodType<T>): T {
+function parseJsonFile<T>({ head, size }: ArchiveFile, schema: z.ZodType<T>): T {
+  if (size > MAX_JSON_MIB * 2 ** 20)
+    throw new Error(`has a manifest or configuration of more than ${MAX_JSON_MIB} MiB. Give the image smaller labels`);
   try {
     return schema.parse(JSON.parse(head.toString()));
   } catch (error) {
@@ -147,6 +214,7 @@ function describeBlob({ sha256, size }: ImageBlob, type: string): object {
   return { mediaType: `${OCI_TYPE}.${type}`, digest: `sha256:${sha256}`, size };
 }
 
+/** Goes by the content, because builders such as kaniko mislabel layers. */
 function detectCompression({ head }: ArchiveFile): string {
   return (
     Object.entries(COMPRESSION_BY_MAGIC).find(([magic]) => head.toString("hex", 0, 4).startsWith(magic))?.[1] ?? ""

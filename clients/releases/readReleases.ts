@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { createReadStream, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { create } from "tar";
@@ -10,18 +10,25 @@ import { createPrivateFolder } from "../process/privateFolder.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import {
   checkGzipFile,
+  formatFileFingerprint,
   hashStream,
   readArchiveHashAndSize,
+  readReleaseEntry,
   readTarEntries,
   readZipEntries,
   type ReleaseContents,
   type ReleaseEntry,
 } from "./archives.ts";
+import { findDockerfile } from "./buildContext.ts";
 import { checkIgnoredFiles } from "./ignoredFiles.ts";
 import { findProjectFiles, listReleasePaths } from "./releasePaths.ts";
-import { readImageRelease } from "./imageRelease.ts";
+import { checkDockerfileRelease, readImageRelease } from "./imageRelease.ts";
 import { findOwnDatabase } from "../../core/tiers/database/users/groupAccounts.ts";
-import { IMAGE_FORMATS_DESCRIPTION, parseImageReference } from "../../core/tiers/app/container/imageReference.ts";
+import {
+  formatImageReference,
+  IMAGE_FORMATS_DESCRIPTION,
+  parseImageReference,
+} from "../../core/tiers/app/container/imageReference.ts";
 import { RUNTIMES } from "../../core/tiers/app/runtimes.ts";
 import { hasBuildStep, normalizeReleasePath } from "../../core/tiers/app/options.ts";
 import {
@@ -53,9 +60,6 @@ const RELEASE_FORMATS_DESCRIPTION = "a folder, or an archive (.tar, .tar.gz, .tg
 /** The most lines in the file listing of an application release. A larger release is summarized by folder. */
 const MAX_RELEASE_LISTING_LINES = 400;
 
-/** Opening a stream takes longer than reading a small file. */
-const MAX_UNSTREAMED_BYTES = 2 ** 20;
-
 /**
  * Reads the release of each application group. If a release is missing locally but all its servers already have it,
  * they keep it and a warning is returned. That lets an operator who has not built the application make other changes.
@@ -85,6 +89,15 @@ export async function readReleases(
       ({ id }) => group.some((each) => each.id === id) && deployed.uploadedReleases[id] !== before?.path,
     );
     const canKeep = before?.from === from && serversWithoutRelease.length === 0;
+    // Going by what exists would deploy a stranger's image from a machine that lacks the folder.
+    if (reference && before?.from !== from && findDockerfile(file) !== undefined) {
+      result.problems.push({
+        path,
+        cause: `${quote(from)} names an image in a registry, but is also a folder with a Dockerfile`,
+        hint: `write ./${from} for the folder, or ${formatImageReference(reference)} for the image`,
+      });
+      continue;
+    }
     if (reference && canKeep && !secrets) {
       result.releases[name] = before;
       continue;
@@ -149,11 +162,18 @@ export async function readReleases(
         ),
         files: formatReleaseListing(found.entries),
         ...(found.image !== undefined && { image: found.image }),
-        archive: found.archive,
+        ...(found.archive && { archive: found.archive }),
+        ...(found.buildArchive && { buildArchive: found.buildArchive }),
       };
       // A release that the servers already have must not block other changes.
       const isDeployed = result.releases[name].path === deployed.releases[name]?.path;
       const paths = found.entries.map((entry) => entry.path).filter((each) => each !== BUILD_SETTINGS_ENTRY);
+      if (found.buildArchive) {
+        const needsBuilder = secrets !== undefined && (!isDeployed || serversWithoutRelease.length > 0);
+        for (const { cause, hint } of await checkDockerfileRelease(file, paths, needsBuilder))
+          (isDeployed ? result.warnings : result.problems).push({ path, cause: `${quote(from)} ${cause}`, hint });
+        continue;
+      }
       const ignored = isFolder ? await checkIgnoredFiles(file, paths, settings) : undefined;
       (isDeployed ? result.warnings : result.problems).push(
         ...checkProjectFiles(path, paths, isFolder ? file : undefined),
@@ -224,7 +244,7 @@ async function readJarRelease(file: string): Promise<ReleaseContents> {
   const { entries, archive } = await readZipRelease(file);
   return {
     entries: entries.map((entry) => ({ ...entry, path: `${RELEASE_JAR_NAME}/${entry.path}` })),
-    archive: { ...archive, kind: "jar" },
+    archive: { ...archive!, kind: "jar" },
   };
 }
 
@@ -239,16 +259,6 @@ async function readFolderRelease(folder: string, group: AppServers): Promise<Rel
     return readArchiveHashAndSize(file);
   };
   return { entries: parts, archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: memoizeAsync(pack) } };
-}
-
-async function readReleaseEntry(folder: string, path: string): Promise<ReleaseEntry> {
-  const file = join(folder, path);
-  const stats = lstatSync(file);
-  if (stats.isDirectory()) return { path: `${path}/`, fingerprint: "", bytes: 0 };
-  if (stats.isSymbolicLink()) return { path, fingerprint: `-> ${readlinkSync(file)}`, bytes: 0 };
-  if (!stats.isFile()) throw new Error(`contains ${quote(path)}, which is not a file, a folder or a link`);
-  const content = stats.size > MAX_UNSTREAMED_BYTES ? createReadStream(file) : [readFileSync(file)];
-  return { path, fingerprint: formatFileFingerprint(await hashStream(content), stats.mode), bytes: stats.size };
 }
 
 async function readTarRelease(file: string): Promise<ReleaseContents> {
@@ -294,14 +304,9 @@ async function chooseReleasePath(
   before: string | undefined,
 ): Promise<string> {
   const path = `releases/${computeReleaseName(file, parts)}`;
-  if (archive.kind !== "zip" || path === before) return path;
+  if (archive?.kind !== "zip" || path === before) return path;
   const whole = { path: basename(file), fingerprint: (await archive.packed()).sha256, bytes: 0 };
   return before === `releases/${computeReleaseName(file, [whole])}` ? before : path;
-}
-
-/** Describes a file by its digest and executable bit, the only part of the mode that the servers keep. */
-function formatFileFingerprint(sha256: string, mode: number): string {
-  return `${sha256}${(mode & 0o100) === 0 ? "" : " runs"}`;
 }
 
 /** Names a release by a hash of its contents, independent of file order, timestamps and archive format. */

@@ -119,12 +119,17 @@ export function requireNodeWithRole(role: "writer" | "taker", { reachable, error
   const node = reachable.find(({ flags }) => flags.includes(role));
   if (node) return node;
   const duty = role === "writer" ? "accepts writes" : "is assigned to take backups";
-  throw new Error(
-    [
-      `No reachable ${store ?? "database"} server ${duty}. For causes and fixes, run: ha-cluster verify`,
-      ...errors,
-    ].join("\n"),
-  );
+  const kind = `${store ?? "database"} server`;
+  // A server that could not be asked may well have the role.
+  const lines =
+    errors.length === 0
+      ? [`No ${kind} ${duty}.`]
+      : [
+          `Cannot reach the ${kind} that ${duty}.`,
+          ...errors,
+          "If the servers are only slow, raise HA_CLUSTER_SSH_TIMEOUT.",
+        ];
+  throw new Error([...lines, "For causes and fixes, run: ha-cluster verify"].join("\n"));
 }
 
 /** Returns the node that should run a scratch instance: the one that takes backups, or else the writer. */

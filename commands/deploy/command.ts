@@ -53,7 +53,7 @@ async function deploy(options: DeployOptions, path: string): Promise<number> {
   return withDeployKey(options, async (connection) => {
     const { settings, errors } = connection;
     const local = RUNTIMES[settings.runtime]?.runsImages
-      ? await readLocalImage(path, connection.servers[0]!)
+      ? await readLocalImage(path, connection.servers[0]!, key)
       : await readLocalRelease(path, settings, [target, key ?? []].flat());
     try {
       const release = await deployRelease(connection, local, force);

@@ -12,9 +12,11 @@ import { dirname, join, relative, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { describeCheckout } from "../../clients/git.ts";
-import { execOrThrow } from "../../clients/process/exec.ts";
+import { execOrThrow, requireSuccess } from "../../clients/process/exec.ts";
 import { createPrivateFolder } from "../../clients/process/privateFolder.ts";
 import { checkGzipFile, hashStream, readZipEntries } from "../../clients/releases/archives.ts";
+import { describePrivateFiles, findDockerfile, readBuildContext } from "../../clients/releases/buildContext.ts";
+import { buildImage } from "../../clients/releases/buildImage.ts";
 import { checkIgnoredFiles } from "../../clients/releases/ignoredFiles.ts";
 import { writeReferenceRelease } from "../../clients/releases/imageRelease.ts";
 import { readImageArchive } from "../../clients/releases/readImageArchive.ts";
@@ -145,16 +147,23 @@ async function copyJar(file: string, folder: string, jar: string): Promise<void>
   if (join(folder, jar).startsWith(`${folder}/`)) cpSync(file, join(folder, jar), { dereference: true });
 }
 
-/** Turns an image archive or reference into a release. A server resolves the tag, because it has the registry's login. */
-export async function readLocalImage(source: string, server: ConnectedServer): Promise<LocalRelease> {
+/**
+ * Turns a folder with a Dockerfile, an image archive or a reference into a release. A server resolves the tag, because it
+ * has the registry's login.
+ *
+ * @param keyFile the deploy key, which a build must not see
+ */
+export async function readLocalImage(source: string, server: ConnectedServer, keyFile?: string): Promise<LocalRelease> {
   const release = { folder: createPrivateFolder("release"), excludedPaths: [] };
-  if (isImageArchive(source)) {
-    const archive = await readImageArchive(source).catch((error: unknown) => {
+  const isFolder = findDockerfile(source) !== undefined;
+  if (isFolder || isImageArchive(source)) {
+    const file = isFolder ? buildImageForServer(realpathSync(source), server, keyFile) : Promise.resolve(source);
+    const archive = await file.then(readImageArchive).catch((error: unknown) => {
       const { code, message } = error as NodeJS.ErrnoException;
       throw new Error(`Cannot deploy ${source}: ${code === undefined ? "it " : ""}${message}`, { cause: error });
     });
     await archive.writeRelease(release.folder);
-    return { ...release, commit: await describeCheckout(dirname(source)) };
+    return { ...release, commit: await describeCheckout(isFolder ? source : dirname(source)) };
   }
   const reference = parseImageReference(source);
   if (!reference || statSync(source, { throwIfNoEntry: false }))
@@ -166,4 +175,14 @@ export async function readLocalImage(source: string, server: ConnectedServer): P
   writeReferenceRelease(release.folder, formatImageReference({ ...reference, digest }));
   // The deployer's checkout need not be the image's source.
   return { ...release, commit: undefined };
+}
+
+async function buildImageForServer(folder: string, { name, ssh }: ConnectedServer, keyFile?: string): Promise<string> {
+  const context = readBuildContext(folder);
+  const keyPaths = keyFile !== undefined && statSync(keyFile).isFile() ? [relative(folder, realpathSync(keyFile))] : [];
+  const privateFiles = describePrivateFiles(context, keyPaths);
+  if (privateFiles !== undefined) throw new Error(`${privateFiles}. Add them to .dockerignore`);
+  const answer = await ssh.exec(name, "architecture");
+  const architecture = requireSuccess(`needs the architecture of ${name}, but the query`, answer).trim();
+  return buildImage(context, architecture, (text) => process.stderr.write(text));
 }

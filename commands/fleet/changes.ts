@@ -75,7 +75,9 @@ async function runWithEvents(member: FleetMember, args: string[], timeout?: numb
       .split("\n")
       .slice(0, -1)
       .map((line) => JSON.parse(line) as EngineEvent);
-    if (result.code !== 0) throw new Error(listDiagnostics(events, ["error"]).join("\n") || quoteFailure(result));
+    // The program repeats the cause of a failure, to keep it on the screen.
+    const errors = [...new Set(listDiagnostics(events, ["error"]))];
+    if (result.code !== 0) throw new Error(errors.join("\n") || quoteFailure(result));
     return events;
   } finally {
     rmSync(folder, { recursive: true, force: true });

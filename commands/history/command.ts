@@ -2,7 +2,7 @@ import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
 import { readDeployedCluster } from "../../clients/pulumi/deployed.ts";
 import { SshPool } from "../../clients/ssh/sshPool.ts";
 import { formatColumns } from "../../core/base/format.ts";
-import { type HistoryEntry, mergeHistory, READ_HISTORY_COMMAND } from "./mergeHistory.ts";
+import { type HistoryEntry, mergeHistory, type PulumiUpdate, READ_HISTORY_COMMAND } from "./mergeHistory.ts";
 import {
   addStackOptions,
   createMinimumNumberParser,
@@ -12,6 +12,8 @@ import {
 } from "../shared/options.ts";
 import { notDeployedMessage, printAndReturnExitCode } from "../runCommand.ts";
 import type { Subcommand } from "../subcommand.ts";
+
+const PULUMI_UPDATES_READ = 100;
 
 export const subcommand: Subcommand<StackSelection & { limit: number; json?: boolean }> = {
   define: (command) =>
@@ -33,8 +35,13 @@ export const subcommand: Subcommand<StackSelection & { limit: number; json?: boo
     const { sshServers = [] } = await readDeployedCluster(stack);
     if (sshServers.length === 0) throw new Error(notDeployedMessage(name));
     using pool = new SshPool(sshServers);
-    const { outputs, errors } = await awaitUnlessInterrupted(pool.runOnAll(READ_HISTORY_COMMAND));
-    const operations = mergeHistory(outputs).slice(-options.limit);
+    const [{ outputs, errors }, updates] = await awaitUnlessInterrupted(
+      Promise.all([
+        pool.runOnAll(READ_HISTORY_COMMAND),
+        stack.runOrThrow(["stack", "history", "--json", "--page-size", `${PULUMI_UPDATES_READ}`, "--stack", name]),
+      ]),
+    );
+    const operations = mergeHistory(outputs, JSON.parse(updates) as PulumiUpdate[]).slice(-options.limit);
     console.log(
       options.json
         ? JSON.stringify({ version: 1, stack: name, operations, errors }, undefined, 2)
@@ -48,13 +55,17 @@ export const subcommand: Subcommand<StackSelection & { limit: number; json?: boo
   },
 };
 
+function formatServers(servers: readonly string[]): string {
+  return servers.length > 3 ? `${servers.length} servers` : servers.join(", ");
+}
+
 function formatHistory(operations: readonly HistoryEntry[]): string {
-  const rows = operations.map(({ startedAt, who, command, details, result, servers }) => [
+  const rows = operations.map(({ startedAt, who, command, details, result, servers, failedServers }) => [
     startedAt.slice(0, 19).replace("T", " "),
     who,
     `${command} ${details}`.trim(),
-    result ?? "",
-    servers.length > 3 ? `${servers.length} servers` : servers.join(", "),
+    failedServers.length > 0 && result === "failed" ? `failed on ${formatServers(failedServers)}` : (result ?? ""),
+    formatServers(servers),
   ]);
   return formatColumns([["TIME (UTC)", "WHO", "OPERATION", "RESULT", "SERVERS"], ...rows]).join("\n");
 }

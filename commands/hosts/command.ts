@@ -1,8 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Argument } from "commander";
-import { exportStackState } from "../../clients/pulumi/deployed.ts";
-import type { Stack } from "../../clients/pulumi/stack.ts";
+import { exportStackState, type Stack } from "../../clients/pulumi/stack.ts";
 import { formatColumns } from "../../core/base/format.ts";
 import { ALL_UNICAST_RANGES } from "../../core/plan/plan.ts";
 import { listHostInstallations, renderCloudInitFiles } from "../../core/hosts/render/hostInstallation.ts";

@@ -4,7 +4,8 @@ import { interruptSignal } from "../../clients/process/interruption.ts";
 import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
 import { importFiles } from "./importFiles.ts";
 import { addStackOptions } from "../shared/options.ts";
-import { openDeployedStack, requireDataProtection } from "../shared/deployedStack.ts";
+import { openDeployedStack } from "../shared/deployedStack.ts";
+import { requireDataProtection } from "../shared/requireDataProtection.ts";
 import { type AppServerSelection, selectAppServers } from "../shared/appServers.ts";
 import { type Subcommand, UsageError } from "../subcommand.ts";
 

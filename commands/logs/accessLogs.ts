@@ -41,7 +41,8 @@ export function printAccessLogs(
   const command = [`exec sudo -n -u haproxy ${SERVER_SCRIPTS_DIR}/read-access-log.pl`, ACCESS_LOG_FOLDER, ...settings];
   return withSshAgent(sshAccess, (ssh) =>
     printMergedLogs(loadBalancers, { follow, last }, async function* ({ name }, signal) {
-      for await (const line of ssh.readLines(name, command.join(" "), signal)) {
+      const layout = quoteForShell(`layout=${formatLayoutForGrep(name)}`);
+      for await (const line of ssh.readLines(name, [...command, layout].join(" "), signal)) {
         const entry = formatAccessLogLine(name, line, json);
         if (entry) yield entry;
       }
@@ -68,7 +69,7 @@ export function formatAccessLogLine(loadBalancer: string, line: string, asJson: 
   columns.time = date.toISOString();
   // The connection had no error, but its request was malformed.
   if (columns.error === "Success") columns.error = "Invalid request";
-  const text = asJson ? formatAsJson(loadBalancer, columns) : formatAsText(loadBalancer, columns);
+  const text = asJson ? formatAsJson(loadBalancer, columns) : decodeNonAscii(formatAsText(loadBalancer, columns));
   return { microseconds: date.getTime() * 1000, text: `${text}\n` };
 }
 
@@ -78,6 +79,22 @@ function formatAsText(loadBalancer: string, columns: Record<AccessLogColumn, str
   const response = `${status} ${bytes} ${durationMs}ms ${service}/${server} ${termination}`;
   const error = columns.error === "-" ? "" : ` ${columns.error}`;
   return `${loadBalancer} ${time} ${request} ${response} ${id} "${columns.referrer}" "${columns.userAgent}"${error}`;
+}
+
+/** The text format in the notation of Perl's `sprintf`, so that `--grep` matches what the operator sees. */
+export function formatLayoutForGrep(loadBalancer: string): string {
+  const references = Object.fromEntries(ACCESS_LOG_COLUMNS.map((name, index) => [name, `%${index + 1}$s`]));
+  return formatAsText(loadBalancer, references as Record<AccessLogColumn, string>);
+}
+
+/** Decodes the escaped bytes of UTF-8 characters, except those that could control a terminal or reorder the line. */
+function decodeNonAscii(text: string): string {
+  return text
+    .replaceAll(/\\\\|((?:\\u00[89a-f][\da-f])+)/gi, (match, bytes?: string) => (bytes ? unescapeBytes(bytes) : match))
+    .replaceAll(
+      /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu,
+      (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    );
 }
 
 /** Users' scripts read these fields: add new ones, but never rename any. */

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { parseDocument, stringify } from "yaml";
+import { sortUnique } from "../../core/base/collections.ts";
 import { errorMessage } from "../../core/base/format.ts";
 import { computeClusterChange } from "../../core/diff/change.ts";
 import { isNewCluster, checkSshExposure } from "../../core/diff/checks/access.ts";
@@ -15,6 +16,7 @@ import { checkDiff } from "../../core/diff/checkDiff.ts";
 import { checkFirstIpv6Ports } from "../../core/hosts/diff/checkHosts.ts";
 import { describeTlsChange } from "../../core/tiers/database/diff/tls.ts";
 import { describeCertificateChanges } from "../../core/diff/secretChanges.ts";
+import { keepDatabaseShares } from "../../core/tiers/database/diff/keepDatabaseShares.ts";
 import { assignDbMigrationServers } from "../../core/tiers/app/diff/releases.ts";
 import { describeScriptUpgrade } from "../../core/diff/scriptVersions.ts";
 import { summarizeDiff } from "../../core/diff/summarizeDiff.ts";
@@ -33,7 +35,7 @@ import { interruptSignal } from "../../clients/process/interruption.ts";
 import { findEnclosingProject, findProjectFolder, IS_INSTALLED_PACKAGE } from "../../clients/project.ts";
 import { readProgramArgs } from "../../clients/pulumi/stackConfig.ts";
 import { Stack } from "../../clients/pulumi/stack.ts";
-import { describePlan } from "../../core/plan/describe.ts";
+import { type ClusterSummary, describePlan } from "../../core/plan/describe.ts";
 import { checkTenantConflicts, NO_DEPLOYED_ADDRESSES } from "../../core/plan/checks/tenants.ts";
 import { validateAndPlan } from "../../core/plan/load.ts";
 import { planTenants } from "../../core/plan/tenants.ts";
@@ -55,7 +57,7 @@ export const subcommand: Subcommand<PlanOptions> = {
   define: (command) =>
     command
       .description(
-        "Validate a stack file, compare it with the deployed state, and print the servers, addresses, firewall rules and rollout order. Needs neither cloud credentials nor the passphrase.",
+        "Validate a stack file, compare it with the deployed state, and print the servers, addresses, firewall rules and rollout order as YAML, followed by a summary of the changes. Needs neither cloud credentials nor the passphrase.",
       )
       .argument("[stack-or-file]", "a stack name or a YAML file (default: the selected stack; dev in a checkout)")
       .addOption(stackOption("the Pulumi stack, as an alternative to the argument"))
@@ -102,7 +104,10 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const emptyState = { servers: [], releases: {}, uploadedReleases: {}, configs: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
   const releaseInfo = await readReleases(spec, basePlan, folder, state);
-  const plan = assignDbMigrationServers(addReleasePathsToPlan(basePlan, releaseInfo.releases), state);
+  const plan = assignDbMigrationServers(
+    addReleasePathsToPlan(keepDatabaseShares(basePlan, state), releaseInfo.releases),
+    state,
+  );
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
   const otherStacks = planTenants(options.fileOnly || args ? [] : readOtherStackFiles(folder, stack));
   const inUse = typeof deployed === "string" ? NO_DEPLOYED_ADDRESSES : addressesInUse(deployed);
@@ -161,8 +166,8 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
       ...(lines.length > 0 ? lines : ["nothing (secrets are not compared)"]),
     ];
   }
-  if (changes && !options.json) console.log(`# ${changes.join("\n# ")}`);
   if (options.pin) {
+    if (changes) console.log(formatComments(changes));
     writeFileSync(file, pinSlots(parseDocument(readFileSync(file, "utf8")), spec, raw).toString({ lineWidth: 0 }));
     console.error(`Wrote every server's address slot to ${file}.`);
     return 0;
@@ -174,7 +179,24 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     firewall: spec.ownConfig ? {} : firewall.flows,
   };
   if (options.json) return printAndReturnExitCode(JSON.stringify({ ...summary, changes }, undefined, 2), 0);
-  return printAndReturnExitCode(stringify(summary, { aliasDuplicateObjects: false }), 0);
+  const ending = formatComments([...summarizeCluster(stack, summary), ...(changes ?? [])]);
+  return printAndReturnExitCode(`${stringify(summary, { aliasDuplicateObjects: false })}\n${ending}`, 0);
+}
+
+/** Scripts parse the output as YAML. */
+function formatComments(lines: readonly string[]): string {
+  return lines.join("\n").replaceAll(/^/gm, "# ");
+}
+
+function summarizeCluster(stack: string, { servers, vips }: ClusterSummary): string[] {
+  const all = Object.values(servers);
+  const counts = [...Map.groupBy(all, ({ role }) => role)].map(([role, { length }]) => `${length} ${role}`);
+  return [
+    `Stack ${stack} is valid.`,
+    `datacenters: ${sortUnique(all.map(({ datacenter }) => datacenter)).join(", ")}`,
+    `${all.length} servers: ${counts.join(", ")}`,
+    ...Object.entries(vips).map(([name, addresses]) => `VIP ${name}: ${Object.values(addresses).join(", ")}`),
+  ];
 }
 
 async function findStackFile(stackOrFile: string | undefined): Promise<string> {

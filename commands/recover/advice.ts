@@ -1,8 +1,7 @@
-import type { CloudSession } from "../../clients/openstack/session.ts";
 import type { DeployedCluster } from "../../clients/pulumi/deployed.ts";
 import type { ExportedDeployment } from "../../core/state/resources.ts";
 import { assertStateMatchesCloud, reconcileStateWithCloud, describeRecoveryPlan } from "./decide.ts";
-import { readInventory } from "./inventory.ts";
+import type { CloudInventory } from "./inventory.ts";
 
 /** Returns Nova's status of a server, or undefined if the server does not exist. */
 type ReadServerStatus = (id: string, name: string) => Promise<string | undefined>;
@@ -42,9 +41,8 @@ export async function adviseAfterRecovery(
  *
  * @param exported the output of `pulumi stack export`, with or without secrets
  */
-export async function listPendingRecoverySteps(session: CloudSession, exported: string): Promise<string[]> {
+export function listPendingRecoverySteps(cloud: CloudInventory, exported: string): string[] {
   const { deployment } = JSON.parse(exported) as { deployment: ExportedDeployment };
-  const cloud = await readInventory(session);
   assertStateMatchesCloud(deployment, cloud);
   const { adopted, ambiguous } = reconcileStateWithCloud(deployment, cloud);
   return describeRecoveryPlan({ adopted, ambiguous, abandonedCreates: [] });

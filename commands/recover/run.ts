@@ -1,8 +1,8 @@
 import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session.ts";
 import { interruptSignal } from "../../clients/process/interruption.ts";
-import { parseDeployedCluster, exportStackState } from "../../clients/pulumi/deployed.ts";
+import { parseDeployedCluster } from "../../clients/pulumi/deployed.ts";
 import { previewUp } from "../../clients/pulumi/previewSteps.ts";
-import type { Stack } from "../../clients/pulumi/stack.ts";
+import { exportStackState, type Stack } from "../../clients/pulumi/stack.ts";
 import { RUN_ENV_VARIABLES } from "../../core/base/switches.ts";
 import { ADOPTED_METADATA_KEY, INCOMPLETE_RECOVERY_MARKER } from "../../core/plan/serverMetadata.ts";
 import {

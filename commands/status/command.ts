@@ -1,23 +1,9 @@
-import { writeFileSync } from "node:fs";
-import { awaitUnlessInterrupted } from "../../clients/process/interruption.ts";
-import { openSshToDeployedServers } from "../../clients/pulumi/deployed.ts";
-import { errorMessage } from "../../core/base/format.ts";
-import { findMonitoring } from "../alerts/monitoringAccess.ts";
-import { readAlerts } from "../alerts/readAlerts.ts";
-import { renderStatusPage } from "./page/renderStatusPage.ts";
-import { readMetricHistory } from "./readMetricHistory.ts";
-import { gatherStatus } from "./status.ts";
-import { formatStatus, listStatusSections } from "./formatStatus.ts";
-import { addStackOptions, jsonOption, type StackSelection } from "../shared/options.ts";
+import { readDeployedServers } from "../shared/deployedStack.ts";
+import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../shared/options.ts";
 import type { Subcommand } from "../subcommand.ts";
-import { openDeployedStack } from "../shared/deployedStack.ts";
+import type { StatusFormats } from "./printStatus.ts";
 
-interface StatusOptions extends StackSelection {
-  json?: boolean;
-  html?: string | true;
-}
-
-export const subcommand: Subcommand<StatusOptions> = {
+export const subcommand: Subcommand<StackSelection & StatusFormats> = {
   define: (command) =>
     addStackOptions(command)
       .description(
@@ -34,44 +20,10 @@ export const subcommand: Subcommand<StatusOptions> = {
     2: "invalid usage, the stack could not be read, or the page could not be written",
   },
   errorExitCode: 2,
-  run: printStatus,
+  run: async (options) => {
+    const stack = await openSelectedStack(options);
+    // Loading the rest takes as long as Pulumi's export.
+    const [deployed, { printStatus }] = await Promise.all([readDeployedServers(stack), import("./printStatus.ts")]);
+    return printStatus(stack.options.name, deployed, options);
+  },
 };
-
-async function printStatus(options: StatusOptions): Promise<number> {
-  const { stack, deployed } = await openDeployedStack(options);
-  const { name } = stack.options;
-  await using fleet = openSshToDeployedServers(deployed);
-  const monitoring = findMonitoring(fleet, deployed);
-  const [inspected, alerts, history] = await awaitUnlessInterrupted(
-    Promise.all([
-      gatherStatus(fleet, deployed),
-      monitoring && readAlerts(monitoring),
-      monitoring && options.html ? readMetricHistory(monitoring, new Date()) : undefined,
-    ]),
-  );
-  const status = { ...inspected, alerts };
-  console.log(
-    options.json
-      ? JSON.stringify({ version: 1, stack: name, lastUp: deployed.last, ...status }, undefined, 2)
-      : formatStatus(name, status, new Date()),
-  );
-  if (options.html) {
-    const now = new Date();
-    const page = renderStatusPage({ stack: name, now, status, sections: listStatusSections(status, now), history });
-    writeStatusPage(options.html === true ? `status-${name.split("/").at(-1)}.html` : options.html, page);
-  }
-  return status.unreachable.length === 0 ? 0 : 1;
-}
-
-function writeStatusPage(path: string, page: string): void {
-  try {
-    writeFileSync(path, page);
-  } catch (error) {
-    throw new Error(
-      `Could not write the page (${errorMessage(error)}). Give --html a file in a folder that you can write to.`,
-      { cause: error },
-    );
-  }
-  // On stderr, so that the output of --json stays valid.
-  console.error(`\nWrote ${path}`);
-}

@@ -1,5 +1,6 @@
 import { describeLockHolder } from "../../clients/ssh/lock/lockSession.ts";
 import { formatColumns, formatUtcMinute } from "../../core/base/format.ts";
+import { describeOutages } from "./outages.ts";
 import type { StatusSection } from "./page/renderStatusPage.ts";
 import {
   type BackendStatus,
@@ -10,13 +11,16 @@ import {
 } from "./status.ts";
 import { formatAlerts } from "../alerts/formatAlerts.ts";
 import { describeRecoveryGap } from "../backup/recoveryGaps.ts";
+import { describeMaintenance } from "../verify/checks/maintenance.ts";
 
 /** Formats the output of `ha-cluster status`. */
 export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {
   const problems = status.servers.flatMap((server) => server.problems.map((text) => [server.name, text]));
   const sections = [...formatStatusSection("Server problems", problems), ...listStatusSections(status, now)];
+  const outages = describeOutages(status);
   return [
     `Stack ${stackName}`,
+    ...(outages.length > 0 ? [outages.join("\n")] : []),
     ...(status.operation ? [`Locked by ${describeLockHolder(status.operation)}`] : []),
     ...(status.alerts ? [formatAlerts(status.alerts)] : []),
     ...sections.map(({ title, rows, notes = [] }) =>
@@ -32,6 +36,10 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
   const isComplete = unreachable.length === 0;
   const noHolder = isComplete ? "NO HOLDER" : "no reachable holder";
   const sections = [
+    formatStatusSection(
+      "Services in maintenance",
+      (status.maintenance ?? []).map((each) => [each.service, describeMaintenance(each)]),
+    ),
     formatStatusSection(
       "VIPs",
       vips.map(({ address, floatingIp, holders }) => [
@@ -77,10 +85,6 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
       backups.flatMap(({ name, testedAt }) =>
         testedAt === undefined ? [] : [[name, testedAt === null ? "none yet" : formatPastTime(testedAt, now)]],
       ),
-    ),
-    formatStatusSection(
-      "Unreachable servers",
-      unreachable.map(({ server, reason }) => [server, reason]),
     ),
   ];
   return sections.flat().map((section) => (typeof section === "string" ? { title: section, rows: [] } : section));

@@ -2,7 +2,6 @@ import type { DeployedCluster, DeployedMachine } from "../../clients/pulumi/depl
 import { buildShowDatabaseWriterCommand } from "../../clients/ssh/balancers/haproxyStats.ts";
 import { holdsVip } from "../../clients/ssh/balancers/vipHolders.ts";
 import { type LockHolder, parseLockHolder } from "../../clients/ssh/lock/lockSession.ts";
-import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import type { Role } from "../../core/plan/servers.ts";
 import { ServerFiles, filesOf } from "../../core/state/ServerFiles.ts";
 import { databaseBackendOf, detectDeployedDatabaseEngine } from "../../core/tiers/database/engines.ts";
@@ -13,11 +12,12 @@ import { parseRecoveryGaps, type RecoveryGap } from "../backup/recoveryGaps.ts";
 import { checkAcmeCertificates } from "../verify/checks/acme.ts";
 import { getCertificateExpiries } from "../verify/checks/certificates.ts";
 import { checkDaemons, SYSTEMD_ACTIVE_STATE } from "../verify/checks/daemons.ts";
+import { listServicesInMaintenance, type ServiceMaintenance } from "../verify/checks/maintenance.ts";
 import { checkNfsMount, checkStorage } from "../verify/checks/storage.ts";
 import { getLastTestRestores } from "../verify/checks/testRestores.ts";
 import { type InspectedServer, isMaster } from "../verify/checks/vrrp.ts";
 import { checkWorkers, listWorkerStatuses, type WorkerStatus } from "../verify/checks/jobsAndWorkers.ts";
-import { inspectServers, type UnreachableServer } from "../verify/gather/machine.ts";
+import { type InspectionSsh, inspectServers, type UnreachableServer } from "../verify/gather/machine.ts";
 import { formatDrbdState, summarizeStorageCluster } from "../verify/storageCluster.ts";
 
 /** The output of `ha-cluster status --json`, documented in docs/status.md. */
@@ -27,6 +27,8 @@ export interface ClusterStatus {
   servers: ClusterServerStatus[];
   /** The operation that holds the lock, if any. */
   operation?: Omit<LockHolder, "id">;
+  /** Absent if no service is in maintenance. */
+  maintenance?: ServiceMaintenance[];
   /** Each VIP with the reachable load balancers that hold it. There should be exactly one. */
   vips: { address: string; floatingIp?: string; holders: string[] }[];
   /** The load balancer that `backends` and the database writer were read from: the active one, if it is reachable. */
@@ -91,7 +93,7 @@ export interface StatusObservations {
 const DAY_MS = 86_400_000;
 
 /** Inspects all servers over SSH. Unlike `verify`, it neither queries the cloud nor runs a Pulumi preview. */
-export async function gatherStatus(fleet: SshClient, deployed: DeployedCluster): Promise<ClusterStatus> {
+export async function gatherStatus(fleet: InspectionSsh, deployed: DeployedCluster): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
   const observations = await inspectServers(fleet, provisioned, "status");
   const [reporter, backend] = [chooseBalancerToQuery(observations.inspections), getDatabaseBackendName(deployed)];
@@ -116,9 +118,11 @@ export function summarizeStatus(
     .map(({ facts }) => parseLockHolder(facts.runtimeStatusFiles.get("operation")))
     .find(Boolean);
   const workers = listWorkerStatuses(inspections);
+  const maintenance = listServicesInMaintenance(machines, inspections);
   return {
     servers: listServerStatuses(machines, inspections),
     ...(holder && { operation: { command: holder.command, who: holder.who, since: holder.since } }),
+    ...(maintenance.length > 0 && { maintenance }),
     vips: [...new Set(vips)].map((address) => ({
       address,
       ...(address in floatingIps && { floatingIp: floatingIps[address] }),

@@ -2,9 +2,10 @@ import type { SshClient } from "../../clients/ssh/sshClient.ts";
 import { compareStrings } from "../../core/base/collections.ts";
 import { checkAcmeCertificates } from "./checks/acme.ts";
 import { interruptSignal } from "../../clients/process/interruption.ts";
-import type { Stack } from "../../clients/pulumi/stack.ts";
+import { exportStackState, type Stack } from "../../clients/pulumi/stack.ts";
 import { WrongCloudError } from "../recover/decide.ts";
 import { listPendingRecoverySteps } from "../recover/advice.ts";
+import { type CloudInventory, readInventory } from "../recover/inventory.ts";
 import { checkBackups } from "./checks/backups.ts";
 import { checkJobConnections, checkLastJobRuns, checkSingletonWorkers, checkWorkers } from "./checks/jobsAndWorkers.ts";
 import { checkPages, checkUrlResponses, checkVipPorts, findCertificateForUrl } from "./checks/endpoints.ts";
@@ -30,6 +31,7 @@ import {
   isStepCreatingMissingPort,
   listUrnsWithPortFindings,
 } from "./checks/ports.ts";
+import { checkMaintenance, listServicesInMaintenance } from "./checks/maintenance.ts";
 import { checkDrainedServers } from "./checks/drained.ts";
 import {
   checkBackends,
@@ -58,12 +60,11 @@ import {
   SERVER_FINDING_SUBJECT,
   PULUMI_STATE_FINDING_SUBJECT,
 } from "./finding.ts";
-import { openCloudSessionForStack } from "../../clients/openstack/session.ts";
+import { type CloudSession, openCloudSessionForStack } from "../../clients/openstack/session.ts";
 import {
   type DeployedCluster,
   parseDeployedCluster,
   openSshToDeployedServers,
-  exportStackState,
   parseStateResources,
 } from "../../clients/pulumi/deployed.ts";
 import { readPendingChanges, type PreviewStep } from "../../clients/pulumi/previewSteps.ts";
@@ -133,8 +134,10 @@ async function observeCluster(
   const direct = await Promise.all(urls.map((url) => probeUrl(url, findSniName(url, deployed))));
   const vipPorts = await probeVipPorts(fleet, machines);
   const inspection = inspectServers(fleet, provisioned);
-  const cloudQueries = cloud.used ? queryCloudResources(stack, deployed, exported) : undefined;
-  const rules = Promise.resolve(cloudQueries).then((facts) => getListUnlessError(facts?.rules));
+  const session = cloud.used ? openCloudSessionForStack(stack, deployed) : undefined;
+  const inventory = session?.then(readInventory);
+  const cloudQueries = session && queryCloudResources(session, inventory!, deployed, exported);
+  const resources = parseStateResources(exported);
   const [first, urlProbes, drift, cloudFacts, pendingSteps] = await Promise.all([
     inspection,
     Promise.all(
@@ -144,7 +147,9 @@ async function observeCluster(
         return backup === undefined ? answer : probeUrlFromBalancer(fleet, backup, url, findSniName(url, deployed));
       }),
     ),
-    resolveToValueOrError(readCloudDrift(stack, parseStateResources(exported), rules)),
+    resolveToValueOrError(
+      Promise.resolve(inventory?.catch(() => undefined)).then((listed) => readCloudDrift(stack, resources, listed)),
+    ),
     cloudQueries,
     preview,
   ]);
@@ -162,11 +167,12 @@ function findStandbyLoadBalancer(inspectedServers: readonly InspectedServer[]): 
 }
 
 async function queryCloudResources(
-  stack: Stack,
+  login: Promise<CloudSession>,
+  inventory: Promise<CloudInventory>,
   deployed: DeployedCluster,
   exported: string,
 ): Promise<Pick<ClusterObservations, "rules" | "servers" | "ports" | "serverGroups" | "volumes" | "unknown">> {
-  const session = await resolveToValueOrError(openCloudSessionForStack(stack, deployed));
+  const session = await resolveToValueOrError(login);
   if (session instanceof Error) return { rules: session, servers: session, ports: session, unknown: session };
   const { machines, cloud } = deployed;
   const neutron = new Neutron(session);
@@ -182,7 +188,7 @@ async function queryCloudResources(
       ),
     ),
     resolveToValueOrError(nova.findServerGroups([...new Set(machines.flatMap((each) => each.serverGroup ?? []))])),
-    resolveToValueOrError(listPendingRecoverySteps(session, exported)),
+    resolveToValueOrError(inventory.then((listed) => listPendingRecoverySteps(listed, exported))),
   ]);
   const hasBootVolumes = getListUnlessError(servers)?.some(
     ({ metadata = {} }) => BOOT_VOLUME_METADATA_KEYS.settings in metadata,
@@ -227,6 +233,9 @@ export function evaluateObservations(
   );
   const copies = listDatabaseReplicaStates(deployed, inspectedServers);
   const storage = summarizeStorageCluster(machines, configured);
+  const maintenance = listServicesInMaintenance(machines, balancers);
+  // Other checks report the other causes of a 503: a backend without servers, and an application that fails.
+  const urlProbes = observations.urlProbes.filter(({ status }) => status !== 503 || maintenance.length === 0);
   const reportedUrns = new Set([
     ...(ports ? listUrnsWithPortFindings(machines, ports) : []),
     ...machines.flatMap(({ name, server }) =>
@@ -276,7 +285,8 @@ export function evaluateObservations(
     ...checkOutdatedServerScripts(inspectedServers, deployed.scripts),
     ...checkCertificates(machines, now),
     ...checkAcmeCertificates(balancers, now),
-    ...checkUrlResponses(observations.urlProbes, deployed),
+    ...checkMaintenance(maintenance),
+    ...checkUrlResponses(urlProbes, deployed),
     ...checkVipPorts(observations.vipPorts ?? []),
     ...(deployed.urls === undefined ? [createMissingUrlsFinding()] : []),
     ...checkOrReportError("cloud", "cloud", "resources", observations.drift, (steps) =>

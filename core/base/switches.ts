@@ -19,8 +19,8 @@ export const RUN_ENV_VARIABLES = {
   /** Set by `verify --repair`: host names of servers that are not serving traffic. */
   unhealthyServers: "HA_CLUSTER_UNWELL",
   /**
-   * Marks a `pulumi up --target` run started by `verify --repair`. The Pulumi program cannot detect `--target`, and
-   * would otherwise record the rollout as complete.
+   * Marks a `pulumi up --target` run started by `verify --repair`. It counts as unfinished, so that the next run pushes
+   * to every server.
    */
   targetedRun: "HA_CLUSTER_IN_PART",
   /**

@@ -13,7 +13,7 @@ import { type SshAccessChanges, planSshAccess } from "./logins.ts";
 import { type TemporaryServerConfig, planTemporaryConfigs, planConnectionDrainPause } from "./transitions.ts";
 import { findServersWithRelease, hasIndependentReleases } from "../tiers/app/diff/releases.ts";
 import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves.ts";
-import { planAccountLock } from "../tiers/database/diff/groupDatabases.ts";
+import { differOnlyInAccounts, listQuorumMembers, planAccountLock } from "../tiers/database/diff/groupDatabases.ts";
 import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions.ts";
 import { mayBeBlockedByPeerFirewall } from "./departures.ts";
 import { findOutdatedPrefixLengths } from "./sshRoutes.ts";
@@ -158,6 +158,10 @@ export interface Change
   password?: PasswordRotation;
   /** The step that locks the database accounts that no group uses. Absent if no group ever had its own. */
   accountLock?: OneTimeStep;
+  /** Whether the database servers get new databases or accounts, and nothing that could restart them. */
+  changesOnlyDatabaseAccounts: boolean;
+  /** The step that installs a new server's packages ahead of its turn, by server ID. */
+  packageInstalls: Record<string, OneTimeStep>;
   /** IDs of the application servers to which the configured application release was already uploaded. */
   serversWithRelease: string[];
   /** Whether the other application groups proceed when one fails. False in a run that resizes or replaces servers. */
@@ -280,6 +284,13 @@ export function computeClusterChange(
         rollout,
       );
     });
+  const pushTriggers = Object.fromEntries(
+    PUSH_STEPS.map((step) => [step, computeTriggers(step)]),
+  ) as Change["pushTriggers"];
+  const isUndisturbed = ({ id, hostname }: PlannedServer): boolean =>
+    kept.some(({ planned }) => planned.id === id) &&
+    ![...mayRepair, ...unhealthy].includes(hostname) &&
+    pushTriggers.config[id] === deployed.steps.config[id]?.trigger;
   return {
     isFirstDeployment: deployed.servers.length === 0,
     lostAccess: describeLostAccess(plan, deployed),
@@ -323,17 +334,30 @@ export function computeClusterChange(
       .map(({ id }) => id),
     permissions,
     decommissions,
-    pushTriggers: Object.fromEntries(PUSH_STEPS.map((step) => [step, computeTriggers(step)])) as Change["pushTriggers"],
+    pushTriggers,
     transitions,
     ...(pause && { pause }),
     ...(backendTransition && { backendTransition }),
     versions,
     ...(password && { password }),
     ...(accountLock && { accountLock }),
+    changesOnlyDatabaseAccounts:
+      password?.isDue !== true && differOnlyInAccounts(plan, deployed) && listQuorumMembers(plan).every(isUndisturbed),
+    packageInstalls: planPackageInstalls(servers, number + 1),
     serversWithRelease: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
     isolatesAppGroups: resized.length + replaced.length === 0 && hasIndependentReleases(plan, deployed),
     ...planSshAccess(formatSshUserAndKeyVersions(plan), versions, { existing, reachable, rebuilt }),
   };
+}
+
+/** An imported server may be in service, although the state has no configuration for it. */
+function planPackageInstalls({ created, unfinished, kept }: MatchedServers, run: number): Change["packageInstalls"] {
+  const empty = [...created, ...unfinished.flatMap(({ planned, current }) => (current.adopted ? [] : planned))];
+  const earlier = [...kept, ...unfinished].flatMap(({ current: { id, labels } }): [string, OneTimeStep][] =>
+    labels.packages === undefined ? [] : [[id, { label: labels.packages, isDue: false }]],
+  );
+  const due = empty.map(({ id }): [string, OneTimeStep] => [id, { label: `rollout ${run}`, isDue: true }]);
+  return Object.fromEntries([...earlier, ...due]);
 }
 
 /** The servers that `ha-cluster replace` deletes and recreates. */

@@ -1,14 +1,10 @@
+import { compileUrnPatterns } from "../base/urnPatterns.ts";
 import type { Server } from "../plan/servers.ts";
 import type { Deployed, ServerResource } from "../state/deployed.ts";
 
-/**
- * Whether the operator has told Pulumi to replace the resource, with `pulumi up --replace` or `pulumi state taint`.
- *
- * @param targets URNs, in which `*` matches anything but a colon, and `**` anything
- */
+/** Whether the operator has told Pulumi to replace the resource, with `pulumi up --replace` or `pulumi state taint`. */
 export function isReplacementRequested({ urn, isTainted }: ServerResource, targets: readonly string[]): boolean {
-  const toPattern = (part: string): string => (part === "**" ? ".*" : part === "*" ? "[^:]*" : `\\${part}`);
-  return isTainted || targets.some((target) => new RegExp(`^${target.replace(/\*\*|\W/g, toPattern)}$`).test(urn));
+  return isTainted || compileUrnPatterns(targets)(urn);
 }
 
 /**

@@ -123,9 +123,12 @@ export function createRolloutRecord(
   // with no dependency on another server.
   const balancers = sortForUpdate(plan.loadBalancers, change);
   const finishesBalancersLast = isBackendTransitionDue(change.backendTransition);
+  const hasChains =
+    new Set(plan.appServers.map(releaseChainOf)).size > 1 &&
+    (change.isolatesAppGroups || !mustUpdateRolesSerially(change));
   const chainOf = (node: PlannedServer, stage: number): RolloutStep["chain"] => {
     if (node.role === "load-balancer" && finishesBalancersLast) return [1, node.id];
-    return [stage, node.role === "app-server" && change.isolatesAppGroups ? releaseChainOf(node) : node.role];
+    return [stage, node.role === "app-server" && hasChains ? releaseChainOf(node) : node.role];
   };
   const roles: readonly (readonly PlannedServer[])[] = [
     finishesBalancersLast ? [] : balancers,

@@ -8,6 +8,7 @@ import { checkNewCluster } from "./checks/newCluster.ts";
 import { checkCertificates, listCertificateWarnings } from "../tiers/balancer/plan/checks/certificates.ts";
 import { warnTooManyDatabaseConnections } from "../tiers/database/plan/warnTooManyDatabaseConnections.ts";
 import { warnGroupsWithoutRedundancy } from "../tiers/app/plan/warnGroupsWithoutRedundancy.ts";
+import { checkVariableReferences } from "../tiers/app/plan/variableReferences.ts";
 import { checkTcpBypasses } from "../tiers/balancer/plan/checks/tcpBypass.ts";
 import { warnSlowFailover } from "../tiers/balancer/plan/checks/slowFailover.ts";
 import { checkBackendOptions } from "../tiers/balancer/plan/checks/backendOptions.ts";
@@ -26,6 +27,7 @@ export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHI
     ...checkTcpBypasses(spec, planned),
     ...checkCertificates(spec, planned, now, deployed),
     ...checkAcmeRequirements(spec, planned),
+    ...checkVariableReferences(spec).problems,
     ...(deployed.isDeployed === false ? checkNewCluster(spec, planned, now) : []),
   ];
 }
@@ -37,6 +39,7 @@ export function listPlanWarnings(spec: Spec, planned: Plan, now: Date, deployed:
     ...warnSlowFailover(planned),
     ...warnTooManyDatabaseConnections(planned),
     ...warnGroupsWithoutRedundancy(planned),
+    ...checkVariableReferences(spec).warnings,
     ...(deployed.isDeployed === false ? [] : checkNewCluster(spec, planned, now)),
   ];
 }

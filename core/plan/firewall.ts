@@ -10,6 +10,7 @@ import { planVipAddressPairs } from "../tiers/balancer/plan/addressPairs.ts";
 import { listServedIpv4Vips } from "../tiers/balancer/plan/servedVips.ts";
 import type {
   AppServer,
+  BackendServer,
   DatabaseServer,
   ServersByRole,
   StoragePlan,
@@ -76,8 +77,10 @@ export function listRuleSources({ from, fromZone }: FirewallRule): SecurityGroup
 }
 
 export interface Firewall {
-  /** The rules of the servers' own nftables. */
+  /** The rules of the servers' own nftables. Those of `app` are the union of `appGroupFlows`. */
   flows: ByFirewallZone<FirewallRule[]>;
+  /** The nftables rules of each application group, which say nothing about the other groups. */
+  appGroupFlows: Record<string, FirewallRule[]>;
   /** The rules of the cloud's security groups. A gateway's port must also allow the traffic that it forwards. */
   cloudFlows: ByFirewallZone<FirewallRule[]>;
   /** The CIDR of the internal network, whose packets the load balancers forward and masquerade. */
@@ -104,7 +107,10 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   const balancers: FirewallRuleSources = { from: servers.balancers.map((node) => node.internal).sort() };
   const voters = servers.databases.map((node) => node.internal).concat(database?.witness?.address ?? []);
   const databases: FirewallRuleSources = { from: voters.sort(), fromZone: "database" };
-  const apps: FirewallRuleSources = { from: servers.apps.map((node) => node.internal).sort(), fromZone: "app" };
+  const fromApps = (nodes: readonly BackendServer[]): FirewallRuleSources => ({
+    from: nodes.map((node) => node.internal).sort(),
+    fromZone: "app",
+  });
   const internal: FirewallRuleSources = { from: [spec.internal.cidr] };
   const tcp = (port: number, senders: FirewallRuleSources, why: string): FirewallRule => ({
     family: "ipv4",
@@ -114,9 +120,10 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
     why,
   });
   const ping: FirewallRule = { family: "ipv4", protocol: "icmp", ...internal, why: "ping and errors" };
-  const hasElections = spec.appServers.some(
-    (group) => Object.keys(group.jobs ?? {}).length > 0 || group.singletonWorkers,
-  );
+  const electing = spec.appServers
+    .filter((group) => Object.keys(group.jobs ?? {}).length > 0 || group.singletonWorkers)
+    .map(({ name }) => name);
+  const holdsElections = ({ group }: BackendServer): boolean => electing.includes(group);
   const flows: ByFirewallZone<FirewallRule[]> = {
     "lb-external": planExternalFirewallRules(spec, servers),
     "lb-internal": [
@@ -136,25 +143,15 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
       ping,
     ],
     database: database === undefined ? [] : databaseFlows(),
-    app: [
-      tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
-      ...[...new Set(servers.apps.map((node) => node.port))]
-        .sort((a, b) => a - b)
-        .map((port) => tcp(port, balancers, "application, from load balancers")),
-      tcp(HAPROXY_AGENT_PORT, balancers, "whether load balancers are to drain it"),
-      // Admit the whole internal network, because peers may not have a new server's address yet. If they dropped its
-      // queries, the new server would treat them as down and run their jobs a second time.
-      ...(hasElections ? [tcp(HAPROXY_AGENT_PORT, internal, "election for scheduled jobs")] : []),
-      tcp(HAPROXY_AGENT_PORT, apps, "an application server asks the others for their last rollout"),
-      tcp(RELEASE_TRANSFER_PORT, apps, "an application server takes its release from another"),
-      ping,
-    ],
+    app: appFlows(servers.apps),
   };
   for (const { name } of spec.stores) flows[`store-${name}`] = storeFlows(name);
   if (servers.storage) flows.storage = storageFlows(servers.storage);
+  const groups = Map.groupBy(servers.apps, ({ group }) => group);
+  const appGroupFlows = Object.fromEntries(groups.entries().map(([group, nodes]) => [group, appFlows(nodes)]));
   if (needsNodeExporters(spec.monitoring))
-    for (const [zone, rules] of Object.entries(flows))
-      if (zone !== "lb-external") rules.push(tcp(MONITORING_PORTS.node, balancers, "node exporter"));
+    for (const rules of [...Object.values(flows), ...Object.values(appGroupFlows)])
+      if (rules !== flows["lb-external"]) rules.push(tcp(MONITORING_PORTS.node, balancers, "node exporter"));
   if (spec.monitoring.receivers) {
     const gossip = tcp(MONITORING_PORTS.gossip, balancers, "Alertmanager gossip");
     flows["lb-internal"].push(
@@ -172,9 +169,26 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
     // A load balancer replies directly on the internal network, so a router would see only half of each connection.
     ...(spec.internal.gateway !== undefined && { vipsBypassingGateway: listServedIpv4Vips(spec) }),
     flows,
+    appGroupFlows,
     cloudFlows,
     ...(reserved && { reserved }),
   };
+
+  function appFlows(nodes: readonly BackendServer[]): FirewallRule[] {
+    return [
+      tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
+      ...[...new Set(nodes.map((node) => node.port))]
+        .sort((a, b) => a - b)
+        .map((port) => tcp(port, balancers, "application, from load balancers")),
+      tcp(HAPROXY_AGENT_PORT, balancers, "whether load balancers are to drain it"),
+      // Admit the whole internal network, because peers may not have a new server's address yet. If they dropped its
+      // queries, the new server would treat them as down and run their jobs a second time.
+      ...(nodes.some(holdsElections) ? [tcp(HAPROXY_AGENT_PORT, internal, "election for scheduled jobs")] : []),
+      tcp(HAPROXY_AGENT_PORT, fromApps(nodes), "an application server asks the others for their last rollout"),
+      tcp(RELEASE_TRANSFER_PORT, fromApps(nodes), "an application server takes its release from another"),
+      ping,
+    ];
+  }
 
   function storeFlows(name: string): FirewallRule[] {
     const { title, port, peerPorts } = getStoreDefinition(name);
@@ -207,8 +221,8 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
       tcp(clients.port, balancers, clients.why),
       tcp(status.port, balancers, status.why),
       tcp(status.port, databases, "a node asks the others before it restarts"),
-      ...(hasElections && canWriteOnBothSides(database!)
-        ? [tcp(status.port, apps, "tie-breaker for scheduled jobs")]
+      ...(servers.apps.some(holdsElections) && canWriteOnBothSides(database!)
+        ? [tcp(status.port, fromApps(servers.apps.filter(holdsElections)), "tie-breaker for scheduled jobs")]
         : []),
       ...nodes.map(({ port, protocol, why }) => ({ ...tcp(port, databases, why), protocol })),
       ...(spec.backup ? backupProxyFlows() : []),

@@ -18,7 +18,7 @@ import {
 } from "../hosts/plan/existing.ts";
 import { planFirewall, type Firewall } from "./firewall.ts";
 import type { HaproxyPlan } from "../tiers/balancer/plan/haproxy.ts";
-import { planDatabaseShare } from "../tiers/database/plan/planDatabaseShare.ts";
+import { planDatabaseShares } from "../tiers/database/plan/planDatabaseShare.ts";
 import { planHaproxy } from "../tiers/balancer/plan/planHaproxy.ts";
 import { type MonitoredNetwork, planMonitoredNetworks } from "../tiers/balancer/plan/monitoredNetworks.ts";
 import { planVipAddressPairs } from "../tiers/balancer/plan/addressPairs.ts";
@@ -422,7 +422,7 @@ export interface PlannedAppServer extends AppServer {
  * @param servers in rollout order
  */
 function planAppServers(servers: readonly AppServer[], database: DatabaseCluster | undefined): PlannedAppServer[] {
-  const share = database && { databaseShare: planDatabaseShare(servers, database) };
+  const shares = database && planDatabaseShares(servers, database);
   const groups = new Map<string, AppServer[]>(servers.map(({ group }) => [group, []]));
   for (const node of servers) groups.get(node.group)!.push(node);
   return servers.map((node) => {
@@ -430,7 +430,7 @@ function planAppServers(servers: readonly AppServer[], database: DatabaseCluster
     return {
       ...node,
       isBootstrapNode: group[0] === node,
-      ...(node.capacity.isAutoSized && share),
+      ...(shares?.has(node.group) && { databaseShare: shares.get(node.group)! }),
       migrates: group[0] === node && node.migrate !== undefined,
       neighbours: group.filter((each) => each !== node).map(({ internal }) => internal),
     };

@@ -145,6 +145,8 @@ export interface AppServer extends Server, Omit<BackendServer, keyof Server> {
   singletonWorkers?: string[];
   /** The application's environment variables, in addition to the standard ones. */
   environment: [name: string, value: string][];
+  /** The variables that refer to others, and override `environment`. Absent if there are none. */
+  variableTemplates?: [name: string, template: VariableTemplate][];
   /** Whether the application also has secret environment variables. */
   hasSecrets: boolean;
   /** The existing host that the application runs on. Absent for a server created in OpenStack. */
@@ -174,3 +176,6 @@ export interface ServersByRole {
   storage?: StoragePlan;
   apps: BackendServer[];
 }
+
+/** The value of an environment variable, as text and references to other variables. */
+export type VariableTemplate = (string | { variable: string })[];

@@ -54,7 +54,7 @@ export function formatInstallCommand(role: Role, scriptVersion: string): string 
   return `sh ${SCRIPTS_UPLOAD_PATH} ${role} ${scriptVersion}`;
 }
 
-export function formatPushCommand(role: Role, what: "files" | "secrets", author?: string): string {
+export function formatPushCommand(role: Role, what: "files" | "secrets" | "packages", author?: string): string {
   return `/opt/ha-cluster/push.sh ${role} ${what}${author === undefined ? "" : ` ${author}`}`;
 }
 

@@ -20,6 +20,8 @@ export interface Deployed extends DeployedInventory {
    */
   serversWithoutInstance: string[];
   serverResources: ServerResource[];
+  /** All of the cluster's resources. */
+  resources: DeployedResource[];
   /** The customer name in the names of networks and servers. Absent until the internal network exists. */
   customer?: string;
   /** The cluster name in the names of the server groups. */
@@ -76,6 +78,15 @@ export interface Deployed extends DeployedInventory {
 }
 
 export type PortName = "external" | "internal";
+
+export interface DeployedResource {
+  urn: string;
+  type: string;
+  /** The ID of the server that the resource is a part of. */
+  server?: string;
+  /** The URNs of the resources that it waited for when it was last registered. */
+  dependencies: string[];
+}
 
 /** A server's Nova instance, or one of its Neutron ports, or its data volume. */
 export interface ServerResource {
@@ -165,7 +176,7 @@ export interface LastRollout {
   number: number;
   /** Whether the last `pulumi up` ran to completion. */
   isComplete: boolean;
-  /** IDs of the servers that match the state even if the run failed: it left them alone, or finished their first push. */
+  /** IDs of the servers that match the state even if the run failed: it left them alone, or finished their push. */
   settled?: string[];
   /**
    * The configuration files that an interrupted run may have left on each server, instead of those in the state, by
@@ -184,6 +195,8 @@ export interface LastRollout {
   served?: ServedSite[];
   /** Fingerprints of the secrets in the stack file. Older ha-cluster versions did not record them. */
   secrets?: SecretFingerprints;
+  /** A fingerprint of the secret files that the run planned for each server. Releases up to 0.3.0 recorded none. */
+  secretFiles?: Record<string, string>;
   /** The permissions that completed runs have used up. Releases up to 0.3.0 did not record them. */
   expiredPermissions?: Permissions;
 }
@@ -241,10 +254,12 @@ export const PUSH_STEPS = ["scripts", "adoption", "secrets", "config"] as const;
 export type PushStep = (typeof PUSH_STEPS)[number];
 
 /**
- * The steps that run on a server only when they are due: adding and removing SSH keys and host keys, accepting and
- * revoking passwords, installing a temporary configuration (`between`), and leaving service (`farewell`).
+ * The steps that run on a server only when they are due: installing a new server's packages, adding and removing SSH
+ * keys and host keys, accepting and revoking passwords, installing a temporary configuration (`between`), and leaving
+ * service (`farewell`).
  */
 export const ONE_TIME_SERVER_STEPS = [
+  "packages",
   "login",
   "old-key",
   "host-key",

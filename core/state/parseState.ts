@@ -64,6 +64,12 @@ export function parseDeployedState(
     ...parseCloudLayout(state, inventory),
     ...parseDedicatedCluster(state),
     servers,
+    resources: state.resources.map((each) => ({
+      urn: each.urn,
+      type: each.type,
+      ...(getServerRoleFromUrn(each.urn) && { server: getResourceMachineId(each) }),
+      dependencies: each.dependencies ?? [],
+    })),
     componentUrns: omitUndefined({
       [CLUSTER_TYPE]: cluster?.urn,
       [FRONT_NETWORK_TYPE]: state.first(FRONT_NETWORK_TYPE)?.urn,

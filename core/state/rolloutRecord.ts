@@ -3,13 +3,13 @@ import type { Deployed, LastRollout, ActiveSecretVersions, Permissions } from ".
 import { includesPushEvent, rerunReasonAfterInterruption } from "./pushTriggers.ts";
 import { withInitialVersions } from "./legacy/olderRecords.ts";
 import { diffBundles, applyBundleDiff } from "../push/render/bundle.ts";
-import { mapValues, omitUndefined } from "../base/collections.ts";
+import { mapValues, omitUndefined, sortUnique } from "../base/collections.ts";
 
 /**
  * The record of planned server updates that `pulumi up` saves in the state before it changes anything. The property
  * names are stored and must not change.
  */
-export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secrets"> {
+export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secrets" | "secretFiles"> {
   number: number;
   /** The configuration files that earlier interrupted runs may have left on each server, by server ID. */
   left: LastRollout["possibleBundles"];
@@ -17,7 +17,7 @@ export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secret
   steps: RolloutStep[];
   /** IDs of the servers that have never been configured. */
   made: string[];
-  /** IDs of the servers that this run sends nothing to. Absent for a targeted run, and in older records. */
+  /** IDs of the servers that this run sends nothing to. Absent for a repair of ports, and in older records. */
   untouched?: string[];
   versions?: ActiveSecretVersions;
   /**
@@ -64,7 +64,7 @@ type CompletedPushes = Pick<Deployed, "configs" | "steps" | "servers">;
  * @param isComplete whether the record's number was saved again at the end of the run
  */
 export function readLastRollout(record: RolloutRecord, isComplete: boolean, pushes: CompletedPushes): LastRollout {
-  const { number, by, note, versions, certificates, secrets, served, untouched, made } = record;
+  const { number, by, note, versions, certificates, secrets, secretFiles, served, untouched } = record;
   const { brought = [], before } = certificates ?? {};
   return omitUndefined({
     number,
@@ -75,9 +75,10 @@ export function readLastRollout(record: RolloutRecord, isComplete: boolean, push
     note,
     certificates: certificates && (isComplete ? brought : before && [...new Set([...brought, ...before])]),
     secrets,
+    secretFiles,
     served: isComplete ? served?.slice(0, 1) : served,
     expiredPermissions: record.expiredPermissions?.[isComplete ? "after" : "before"],
-    settled: untouched && [...untouched, ...made.filter((id) => id in pushes.configs)],
+    settled: untouched && sortUnique([...untouched, ...listFinishedServers(record, pushes)]),
   });
 }
 
@@ -118,17 +119,36 @@ export function mapConfigTextsInRolloutRecord(
   };
 }
 
+/** Returns a step with all of the server's files. */
+function expandStep(step: RolloutStep, { configs }: CompletedPushes): RolloutStep {
+  return step.partly ? { ...step, text: applyBundleDiff(configs[step.id]?.bundle ?? "", step.text) } : step;
+}
+
+function hasArrived(step: RolloutStep, { configs, steps, servers }: CompletedPushes): boolean {
+  const { id, between, after, text } = step;
+  if (between !== undefined) return servers.find((each) => each.id === id)?.labels.between === between;
+  return after === undefined ? configs[id]?.bundle === text : steps.config[id]?.trigger === after;
+}
+
+/** The configuration is the last step of a push, so a server that got it in this run also got all the rest. */
+function listFinishedServers({ number, steps, made }: RolloutRecord, pushes: CompletedPushes): string[] {
+  const updated = steps.filter((step) => step.between === undefined && hasArrived(expandStep(step, pushes), pushes));
+  const repeated = Object.entries(pushes.steps.config).filter(([, { trigger }]) =>
+    includesPushEvent(trigger, rerunReasonAfterInterruption(number - 1)),
+  );
+  return [...made.filter((id) => id in pushes.configs), ...updated.map(({ id }) => id), ...repeated.map(([id]) => id)];
+}
+
 function findPossiblyPushedConfigs(
   { number, left, made, ...record }: RolloutRecord,
-  { configs, steps: { config: pushes }, servers }: CompletedPushes,
+  completed: CompletedPushes,
 ): LastRollout["possibleBundles"] {
-  const steps = record.steps.map((step) =>
-    step.partly ? { ...step, text: applyBundleDiff(configs[step.id]?.bundle ?? "", step.text) } : step,
-  );
-  const arrived = (step: RolloutStep): boolean => {
-    if (step.between !== undefined) return servers.find(({ id }) => id === step.id)?.labels.between === step.between;
-    return step.after === undefined ? configs[step.id]?.bundle === step.text : pushes[step.id]?.trigger === step.after;
-  };
+  const {
+    configs,
+    steps: { config: pushes },
+  } = completed;
+  const steps = record.steps.map((step) => expandStep(step, completed));
+  const arrived = (step: RolloutStep): boolean => hasArrived(step, completed);
   const mayHaveBegun = ({ chain: [number, name] }: RolloutStep, index: number): boolean =>
     steps.slice(0, index).every((each) => {
       const [before, chain] = each.chain;

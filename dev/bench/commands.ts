@@ -1,58 +1,94 @@
 import "../harness/isolateEnvironment.ts";
 import { existsSync, readFileSync } from "node:fs";
+import { loadavg } from "node:os";
 import { join, resolve } from "node:path";
-import { exec } from "../../clients/process/exec.ts";
-import { ROOT } from "../harness/lab/paths.ts";
+import { parseArgs } from "node:util";
+import { exec, execOrThrow } from "../../clients/process/exec.ts";
 import { createPrivateFolder } from "../../clients/process/privateFolder.ts";
-import type { Stack } from "../../clients/pulumi/stack.ts";
-import { ensureDeployed } from "../../test/cloud/harness/ensureDeployed.ts";
-import { STACK_NAME, stackFile } from "../../test/cloud/harness/support.ts";
+import { Stack } from "../../clients/pulumi/stack.ts";
+import { Lab } from "../harness/lab/lab.ts";
+import { getLabStackStateFolder, LAB_PASSPHRASE, ROOT } from "../harness/lab/paths.ts";
+import { computeMinMedianMax, formatMarkdownTable, formatMedianAndRange } from "./report.ts";
 
-const USAGE = `usage: npm run bench:commands -- CHECKOUT [RUNS]
+const RELEASE_0_3_0 = "4de125c0";
 
-Times status, ssh and verify against the version of ha-cluster in CHECKOUT.
-Prints the best of RUNS (default: 3). Builds a cluster in the lab's test project if there is none, and leaves it there.`;
+const COMMANDS = [["status"], ["verify"], ["ssh", "app-dc1-1", "true"], ["server", "status"], ["history"], ["plan"]];
 
-const COMMANDS = [["status"], ["ssh", "app-dc1-1", "true"], ["verify"]];
+const USAGE = `usage: npm run bench:commands -- [--runs N] [--against CHECKOUT] [COMMAND…]
 
-type Action = () => Promise<unknown>;
+Times read-only commands on the cluster of \`npm run demo\`, in turns with 0.3.0 or with the version in CHECKOUT.
+COMMAND is one of ${COMMANDS.map(([name]) => name).join(", ")} (default: all).`;
 
-async function measureSeconds(action: Action): Promise<number> {
-  const started = performance.now();
-  await action();
-  return (performance.now() - started) / 1000;
+interface Timing {
+  seconds: number;
+  /** Of the command and the processes that it waited for, not of the servers or the cloud. */
+  cpuSeconds: number;
 }
 
-async function compare(title: string, runs: number, rival: Action, ours: Action): Promise<void> {
-  let [before, now] = [Infinity, Infinity];
-  for (let run = 0; run < runs; run++) {
-    before = Math.min(before, await measureSeconds(rival));
-    now = Math.min(now, await measureSeconds(ours));
-  }
-  console.log(`${title}: ${now.toFixed(1)} s instead of ${before.toFixed(1)} s; ratio ${(now / before).toFixed(2)}`);
+/** Reads `cutime` and `cstime`; see proc(5). */
+function readChildrenCpuSeconds(): number {
+  const fields = readFileSync("/proc/self/stat", "utf8")
+    .replace(/^.*\) /, "")
+    .split(" ");
+  return (Number(fields[13]) + Number(fields[14])) / 100;
 }
 
-async function runCommandIn(checkout: string, { env, options }: Stack, [name, ...args]: string[]): Promise<void> {
-  const selection = ["--stack", STACK_NAME, "--config-file", options.configFile!];
+async function timeCommand(checkout: string, { env, options }: Stack, [name, ...args]: string[]): Promise<Timing> {
   const { bin } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as { bin: { "ha-cluster": string } };
-  const command = [bin["ha-cluster"], name!, ...selection, ...args];
+  const command = [bin["ha-cluster"], name!, "--stack", options.name, ...args];
+  const [started, cpuBefore] = [performance.now(), readChildrenCpuSeconds()];
   const { code, stdout, stderr } = await exec(process.execPath, command, { cwd: checkout, env });
   // An older `verify` may report this version's files as drift.
-  if (code > (name === "verify" && checkout !== ROOT ? 1 : 0)) throw new Error(stdout + stderr);
+  if (code > (name === "verify" && checkout !== ROOT ? 1 : 0))
+    throw new Error(`${name!} failed in ${checkout}:\n${stdout}${stderr}`);
+  return { seconds: (performance.now() - started) / 1000, cpuSeconds: readChildrenCpuSeconds() - cpuBefore };
 }
 
-async function main([checkout = "", runs = "3"]: string[]): Promise<void> {
-  if (!checkout || !existsSync(join(checkout, "package.json")) || !(Number(runs) >= 1)) throw new Error(USAGE);
-  const stack = await ensureDeployed(stackFile(), createPrivateFolder("bench"));
-  for (const command of COMMANDS) {
-    // Fill the compilers' caches.
-    for (const each of [checkout, ROOT]) await runCommandIn(each, stack, [command[0]!, "--help"]);
-    const runIn = (folder: string) => () => runCommandIn(resolve(folder), stack, command);
-    await compare(command.join(" "), Number(runs), runIn(checkout), runIn(ROOT));
-  }
+async function compare(rival: string, stack: Stack, command: string[], runs: number): Promise<string[]> {
+  const pairs: [ours: Timing, theirs: Timing][] = [];
+  // The first pair fills the compilers' caches.
+  for (let run = 0; run <= runs; run++)
+    pairs.push([await timeCommand(ROOT, stack, command), await timeCommand(rival, stack, command)]);
+  const format = (read: (ours: Timing, theirs: Timing) => number): string =>
+    formatMedianAndRange(computeMinMedianMax(pairs.slice(1).map((pair) => read(...pair))), 2);
+  return [
+    command.join(" "),
+    format((ours) => ours.seconds),
+    format((_, theirs) => theirs.seconds),
+    format((ours, theirs) => ours.seconds / theirs.seconds),
+    format((ours, theirs) => ours.cpuSeconds / theirs.cpuSeconds),
+    loadavg()[0]!.toFixed(1),
+  ];
 }
 
-main(process.argv.slice(2)).catch((error: unknown) => {
+async function unpackRelease(): Promise<string> {
+  const folder = createPrivateFolder("bench");
+  await execOrThrow("sh", ["-c", 'git archive "$0" | tar -x -C "$1"', RELEASE_0_3_0, folder], { cwd: ROOT });
+  await execOrThrow("npm", ["ci", "--ignore-scripts", "--prefer-offline"], { cwd: folder });
+  return folder;
+}
+
+async function main(): Promise<void> {
+  const { values, positionals } = parseArgs({
+    options: { runs: { type: "string", default: "3" }, against: { type: "string" } },
+    allowPositionals: true,
+  });
+  const commands = COMMANDS.filter(([name]) => positionals.length === 0 || positionals.includes(name!));
+  const isRivalMissing = values.against !== undefined && !existsSync(join(values.against, "package.json"));
+  if (commands.length < positionals.length || isRivalMissing || !(Number(values.runs) >= 1)) throw new Error(USAGE);
+  const stack = await Stack.openExisting({
+    name: "dev",
+    state: getLabStackStateFolder("dev"),
+    passphrase: LAB_PASSPHRASE,
+    environment: await new Lab("dev").environment(),
+  });
+  const rival = values.against === undefined ? await unpackRelease() : resolve(values.against);
+  const rows = [];
+  for (const command of commands) rows.push(await compare(rival, stack, command, Number(values.runs)));
+  console.log(formatMarkdownTable(["", "seconds", "seconds before", "ratio", "ratio of CPU time", "load"], rows));
+}
+
+main().catch((error: unknown) => {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 1;
 });

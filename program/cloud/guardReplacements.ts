@@ -3,6 +3,7 @@ import { Cinder } from "../../clients/openstack/cinder.ts";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session.ts";
 import { canRegisterHooks } from "../../components/context.ts";
 import type { ServerResource } from "../../core/state/deployed.ts";
+import { reportingRefusal } from "../ending/runEnding.ts";
 
 /**
  * Stops any replacement of these resources, whatever causes it. Pulumi has to create their successors first, and a hook
@@ -27,7 +28,7 @@ export function guardReplacements(
   };
   const beforeCreate =
     resources.length > 0 && canRegisterHooks()
-      ? [new pulumi.ResourceHook("refuse-unplanned-replacement", refuseIfExists, { onDryRun: true })]
+      ? [new pulumi.ResourceHook("refuse-unplanned-replacement", reportingRefusal(refuseIfExists), { onDryRun: true })]
       : [];
   return (declared) =>
     find(declared) && {

@@ -6,6 +6,7 @@ import type { StackFile } from "../../dev/harness/stackFile.ts";
 import { Lab } from "../../dev/harness/lab/lab.ts";
 import type { Stack } from "../../clients/pulumi/stack.ts";
 import { temporaryFolder } from "../support/folder.ts";
+import { lastScreen } from "../support/lastScreen.ts";
 import { readStateResources, snapshotServers, withForcedReplacement } from "./harness/deployedResources.ts";
 import { createExternalPort, deletePort } from "./harness/ports.ts";
 import { lab, openTestStack, stackFile } from "./harness/support.ts";
@@ -88,6 +89,7 @@ describe("unsafe changes to a running cluster", () => {
     const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...stackArguments(stack)]);
     assert.notEqual(code, 0);
     for (const each of expected) assert.match(`${stdout}${stderr}`, each);
+    assert.match(lastScreen(stdout), /ha-cluster:\S+\n.*\n +→ /);
     assert.deepEqual([...(await readStateResources(stack)).keys()], [...before.keys()]);
   }
 

@@ -7,7 +7,8 @@ import { until } from "../../clients/process/poll.ts";
 import { ACCESS_LOG_PORT } from "../../core/tiers/balancer/plan/accessLog.ts";
 import { createPlan } from "../../core/plan/plan.ts";
 import { renderLoadBalancerFiles } from "../../core/tiers/balancer/render/balancerFiles.ts";
-import { formatAccessLogLine } from "../../commands/logs/accessLogs.ts";
+import { quoteForShell } from "../../core/base/shell.ts";
+import { formatAccessLogLine, formatLayoutForGrep } from "../../commands/logs/accessLogs.ts";
 import { temporaryFolder } from "../support/folder.ts";
 import { dualStack, type RawStack, specOf } from "../support/specs.ts";
 import { echoBackends, HaproxySandbox, VIP, VIP6 } from "./harness/haproxySandbox.ts";
@@ -96,6 +97,19 @@ for (const release of ["debian-12", "debian-13"] as const)
       assert.deepEqual([userAgent, (path as string).length, referrer], [agent, 2048, "é".repeat(512)]);
       for (const asJson of [false, true])
         assert.match(formatAccessLogLine("lb", await waitForLine("/hostile"), asJson)!.text, /^\P{Cc}+\n$/u);
+    });
+
+    test("a search matches each line as it is shown, including its non-ASCII text", async () => {
+      sandbox.curl(`http://${VIP}/cart`, "-d a -A 'Zoë 日本 \\u00e9'");
+      sandbox.curl(`http://${VIP}:443/`);
+      for (const pattern of ["POST.*/cart", "SSL handshake failure"]) {
+        const line = await waitForLine(pattern);
+        const shown = formatAccessLogLine("lb", line, false)!.text.trimEnd();
+        if (pattern.startsWith("POST")) assert.match(shown, /"POST \/cart" .*"Zoë 日本 \\\\u00e9"$/);
+        const grep = `^${shown.replaceAll(/[^\w\P{ASCII}]/gu, "\\$&")}$`;
+        const options = [`grep=${grep}`, `layout=${formatLayoutForGrep("lb")}`].map(quoteForShell).join(" ");
+        assert.equal(sandbox.run(`${SCRIPTS}/read-access-log.pl ${folder.path} ${options}`), line);
+      }
     });
 
     test("failed handshakes, invalid requests and TCP connections are logged", async () => {

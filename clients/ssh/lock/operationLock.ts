@@ -89,10 +89,11 @@ export class OperationLock {
    *
    * @param isIdle whether all work that the operation started on servers has ended
    */
-  async finish(result: "ok" | "failed" | "interrupted", isIdle: boolean): Promise<void> {
+  async finish(result: "ok" | "failed" | "interrupted", isIdle: boolean, failedServers: string[] = []): Promise<void> {
     this.isClosed = true;
+    const where = failedServers.length > 0 ? ` on=${failedServers.join()}` : "";
     for (const { send } of this.sessions.values())
-      send(`end ${result}${isIdle && !this.hasIgnoredWork ? " idle" : ""}`);
+      send(`end ${result}${isIdle && !this.hasIgnoredWork ? " idle" : ""}${where}`);
     await keepProcessAlive(this.releaseAll());
     this.close();
   }

@@ -4,6 +4,7 @@ import type { FiringAlert } from "../../alerts/readAlerts.ts";
 import { escapeMarkup, renderDocument, renderMetricCard } from "../../shared/html.ts";
 import type { MetricHistory, MetricSeries } from "../readMetricHistory.ts";
 import { type ClusterStatus, isBackendServerUp } from "../status.ts";
+import { describeOutages } from "../outages.ts";
 import { formatMetricValue, type PlotLine, renderPlot, type TimePlot } from "./renderPlot.ts";
 import { listServerTiles, ROLE_ORDER, ROLE_TITLES, type ServerTile } from "./serverTiles.ts";
 import { STATUS_PAGE_STYLES } from "./styles.ts";
@@ -186,7 +187,7 @@ function listStatusProblems(status: ClusterStatus, tiles: readonly ServerTile[])
         .filter((server) => server.status.startsWith("DOWN") && !tiles.some((tile) => tile.name === server.name))
         .map((server) => `${server.name}: fails the health check of ${name}`);
     }),
-    ...(unreachable.length > 0 ? [`Unreachable: ${unreachable.join(", ")}`] : []),
+    ...describeOutages(status),
     ...tiles
       .filter(({ name, problems }) => problems.length > 0 && !unreachable.includes(name))
       .map(({ name, problems }) => `${name}: ${problems.join("; ")}`),

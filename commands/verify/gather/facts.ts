@@ -1,5 +1,6 @@
 import { type ServerStatus, parseStatusLine } from "../../../clients/ssh/balancers/haproxyStats.ts";
 import { type DrainRecord, parseDrainRecord } from "../../../clients/ssh/balancers/rotationState.ts";
+import { type MaintenanceRecord, parseMaintenanceRecord } from "../../../core/tiers/balancer/maintenance.ts";
 import { parseStorageFacts, type StorageFacts } from "./storageFacts.ts";
 
 /** The observed state of one server, parsed from the sections that inspect.sh prints. */
@@ -49,6 +50,8 @@ export interface MachineFacts {
   backends: ServerStatus[];
   /** The servers that an operator has drained on this load balancer. */
   drained: DrainRecord[];
+  /** Absent unless an operator has switched a service on this load balancer. */
+  maintenance?: MaintenanceRecord[];
   /** Only for load balancers with ACME certificates. */
   acme?: AcmeCertificateFacts[];
   /** Lines of the operating system's network configuration that contain a VIP, as `FILE:LINE:TEXT`. */
@@ -151,6 +154,7 @@ export function parseMachineFacts(
     listeners: fields("listeners").map(([endpoint, program]) => ({ endpoint: endpoint!, program: program ?? "" })),
     backends: lines("backends").map(parseStatusLine),
     drained: lines("drained").map(parseDrainRecord),
+    ...(lines("maintenance").length > 0 && { maintenance: lines("maintenance").map(parseMaintenanceRecord) }),
     staticVipConfigLines: lines("strays"),
     sysctlFiles: lines("sysctlfiles"),
     database: pairs("database"),

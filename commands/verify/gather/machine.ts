@@ -33,6 +33,8 @@ const ASK_SCRIPT = join(import.meta.dirname, "../../../core/push/server/ask.pl")
 /** `status` leaves out the facts that only the drift checks need, such as files and packages. */
 type InspectionScope = "full" | "status";
 
+export type InspectionSsh = Pick<SshClient, "run" | "getJumpHost">;
+
 export interface UnreachableServer {
   name: string;
   reason: string;
@@ -44,7 +46,7 @@ export interface UnreachableServer {
  * Inspects all servers in parallel. Servers whose jump host is unreachable are retried through another load balancer.
  */
 export async function inspectServers(
-  fleet: SshClient,
+  fleet: InspectionSsh,
   machines: readonly DeployedMachine[],
   scope: InspectionScope = "full",
 ): Promise<{ inspections: InspectedServer[]; unreachable: UnreachableServer[] }> {
@@ -63,7 +65,7 @@ export async function inspectServers(
 
 /** Inspects a server in one SSH round trip. Returns its facts, or an error message. */
 export async function inspectServer(
-  fleet: SshClient,
+  fleet: InspectionSsh,
   machine: DeployedMachine,
   scope: InspectionScope = "full",
 ): Promise<MachineFacts | string> {

@@ -30,6 +30,8 @@ print_role_sections() {
     query_socket unix /run/haproxy/admin.sock 'show stat' 3 | status_lines || :
     echo @drained
     cat "$STATE/drained" 2>/dev/null || :
+    echo @maintenance
+    cat "$STATE/service-maintenance" 2>/dev/null || :
     if [ -e /etc/ha-cluster/acme-certificates ]; then
         echo @acme
         timeout 20 /opt/ha-cluster/acme.sh status 2>/dev/null </dev/null || echo 'acme unusable 0 - the command "acme.sh status" failed or timed out'

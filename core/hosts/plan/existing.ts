@@ -4,6 +4,7 @@ import type { AppServers, ExistingMachines, Spec } from "../../config/spec.ts";
 import type { HaproxyPlan } from "../../tiers/balancer/plan/haproxy.ts";
 import type { AppServer, BackendServer, LoadBalancer, Server } from "../../plan/servers.ts";
 import { planAppProxy } from "../../tiers/app/plan/planAppProxy.ts";
+import { planOwnVariables } from "../../tiers/app/plan/variableReferences.ts";
 import { basePriority } from "../../tiers/balancer/plan/vrrp.ts";
 import { getStoreDefinition, storeEnvironmentVariableName } from "../../tiers/store/stores.ts";
 import { pickAppOptions } from "../../tiers/app/options.ts";
@@ -84,6 +85,7 @@ export function planExistingAppServers(spec: Spec): AppServer[] {
 export function planAppGroupSettings(spec: Spec, group: AppServers): Omit<AppServer, "role" | "host" | keyof Server> {
   const { internal, services } = spec;
   const { maxHeaderSize } = spec.haproxy;
+  const variables = planOwnVariables(spec, group);
   return {
     group: group.name,
     serversNamed: group.serversNamed,
@@ -102,8 +104,9 @@ export function planAppGroupSettings(spec: Spec, group: AppServers): Omit<AppSer
     ...(group.singletonWorkers && { singletonWorkers: group.singletonWorkers }),
     uses: group.uses,
     ...(group.shared && { shared: group.shared }),
+    ...variables,
     environment: [
-      ...group.environment,
+      ...variables.environment,
       ...(findDependencyInstaller(group)?.environment ?? []),
       ...group.uses.flatMap((name): [string, string][] => [
         [storeEnvironmentVariableName(name, "HOST"), internal.vip],

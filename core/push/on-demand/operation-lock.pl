@@ -10,7 +10,7 @@
 #
 #   (empty line)                a heartbeat, which is echoed
 #   start DETAILS               records the operation in the history, and marks it as unfinished
-#   end RESULT [idle]           records the result; "idle" if no work can be left on any server
+#   end RESULT [idle] [on=A,B]  records the result, and the servers that failed; "idle" if no work can be left anywhere
 #
 # Other versions of ha-cluster use the same files, so their formats must stay compatible.
 use strict;
@@ -102,9 +102,9 @@ sub hold_lock {
             $details = $1;
             write_line('>', $UNFINISHED, "@holder");
             append_to_history('started', $details);
-        } elsif ($line =~ /^end (\w+)( idle)?/) {
+        } elsif ($line =~ /^end (\w+)( idle)?( on=\S+)?/) {
             unlink $UNFINISHED if $2;
-            append_to_history("$1", $details);
+            append_to_history("$1", ($details // '') . ($3 // ''));
             return;
         }
         print "\n";

@@ -40,13 +40,13 @@ export function renderSystemFiles(
   const routes = stanzas.flatMap((each) => each.routes ?? []);
   const translatesFloatingIps = node.role === "app-server" && plan.external.routed !== undefined;
   const { nameservers } = plan;
-  const { flows } = plan.firewall;
+  const { flows, appGroupFlows } = plan.firewall;
   const inputs = isBalancer
     ? [
         { device: node.externalInterface, flows: flows["lb-external"] },
         { device: node.internalInterface, flows: flows["lb-internal"] },
       ]
-    : [{ flows: flows[firewallZoneOf(node)]! }];
+    : [{ flows: node.role === "app-server" ? appGroupFlows[node.group]! : flows[firewallZoneOf(node)]! }];
   return [
     // These two take effect at the next boot; see boot-network.sh.
     file("/etc/network/interfaces", renderInterfaces(stanzas, nameservers)),

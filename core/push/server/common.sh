@@ -78,14 +78,14 @@ unit_property() { systemctl show -p "$2" "$1" | sed 's/^[^=]*=//'; }
 # when a reader exits early, as in `tcp_listeners | grep -q`.
 tcp_listeners() { ss -ltnp "$@" | sed 1d 2>/dev/null; }
 
-# recent_logs UNIT: prints the unit's last log lines, for an error message. A busy journald can lag by seconds, and
+# recent_logs UNIT [MATCH…]: prints the last log lines, for an error message. A busy journald can lag by seconds, and
 # before systemd 254 `--sync` flushes only what journald has already read. So this logs a marker and waits for it.
 recent_logs() {
     local marker
     marker="collecting recent logs of $1, $(uptime_centiseconds)"
     logger -t ha-cluster -p daemon.notice "$marker"
     wait_for 10 is_text_in_journal "$marker" || :
-    journalctl -q -o cat -n 12 -u "$1" | sed 's/^/    /'
+    journalctl -q -o cat -n 12 -u "$@" | sed 's/^/    /'
 }
 
 is_text_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1"; }
@@ -95,6 +95,7 @@ is_text_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1";
 register_secrets() {
     [ ! -e "$1" ] || find "$1" -type f -exec awk '
         FILENAME ~ /\/app\.env$/ && /^DATABASE_(NAME|USER)=/ { next }
+        FILENAME ~ /\/expanded-environment$/ { next } # its secrets are in other files too
         sub(/^[A-Za-z0-9_]+=/, "") {
             # Unescape the value, because daemons print it unescaped.
             if (gsub(/^["\047]|["\047]$/, "")) { gsub(/\\"/, "\""); gsub(/\\\$/, "$"); gsub(/\\`/, "`"); gsub(/\\\\/, "\\") }

@@ -2,7 +2,8 @@
 # push.sh ROLE BUNDLE [WHO] <bundle: applies a set of configuration files completely, or leaves the server unchanged.
 #
 #   ROLE    load-balancer, database, witness, store, storage or app-server; see roles.sh
-#   BUNDLE  files (not confidential) or secrets; each is pushed separately
+#   BUNDLE  files (not confidential) or secrets; each is pushed separately. "packages" takes the files of a new server,
+#           and only installs the packages that they need.
 #   WHO     the author of the change, for the server's push history
 #
 # Validates the new files with the server's own daemons, saves the current files, renames the new ones into place, then
@@ -23,7 +24,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 UNREPORTED_ROLLBACK=$STATE/taken-back # exists if an interrupted push was rolled back and that has not been reported yet
 
 usage() {
-    echo "usage: push.sh ROLE files|secrets [WHO] <bundle" >&2
+    echo "usage: push.sh ROLE files|secrets|packages [WHO] <bundle" >&2
     exit 2
 }
 
@@ -109,13 +110,29 @@ install_and_apply_files() {
     is_initial_secrets_push || update_running_daemons
 }
 
+# A server that has begun a push of its files may be in service, so its packages wait for the next one.
+install_packages_of_new_server() {
+    if [ -s "$STATE/owned/files" ] || [ -e "$JOURNAL" ]; then return 0; fi
+    trap 'packages_allow_daemon_starts; rm -rf "$INCOMING"' EXIT
+    trap 'exit 143' INT TERM
+    recover_interrupted_push
+    run_push_step receive_bundle
+    [ -z "$STEP_FAILED" ] || reject_push "the bundle is malformed"
+    run_push_step install_packages
+    [ -z "$STEP_FAILED" ] || reject_push "required packages could not be installed"
+}
+
 [ $# -eq 2 ] || [ $# -eq 3 ] || usage
 ROLE=$1 BUNDLE=$2 WHO=${3:-} ROLLING_BACK=
 is_known_role || usage
-case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *) usage ;; esac
+case $BUNDLE in files | packages) BUNDLE=files OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *) usage ;; esac
 RUN_START_TIME=$(uptime_centiseconds)
 
 lock_server_and_prepare_dirs
+if [ "$2" = packages ]; then
+    install_packages_of_new_server
+    exit 0
+fi
 trap clean_up_push_on_exit EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM

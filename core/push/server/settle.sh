@@ -32,7 +32,7 @@ print_step_error() { redact <"$REASON" >&2 || :; }
 # append_to_push_history OUTCOME: appends this push to the server's push history. Write errors (a full disk) are ignored.
 append_to_push_history() {
     local files
-    files=$(cut -d ' ' -f 2 "$INCOMING/changes" | sed 's|.*/||' | paste -s -d ' ')
+    files=$(cut -d ' ' -f 2 "$INCOMING/changes" 2>/dev/null | sed 's|.*/||' | paste -s -d ' ')
     {
         tail -n 199 "$PUSH_HISTORY" 2>/dev/null || :
         echo "$(date -u +%Y-%m-%dT%H:%M:%SZ) $BUNDLE $1${WHO:+ by $WHO}: $files"
@@ -88,7 +88,6 @@ record_pre_push_config_dirs() {
 roll_back_push() {
     CHANGE_IN_PROGRESS=
     LEFT_UNHEALTHY=yes
-    append_to_push_history failed
     log_push_error "$ROLE $BUNDLE: failed after $(seconds_since "$RUN_START_TIME") s:"
     print_step_error
     cp "$REASON" "$REASON.refused"
@@ -142,6 +141,7 @@ clean_up_push_on_exit() {
         # shellcheck disable=SC2181
         [ $? -eq 0 ] || LEFT_UNHEALTHY=yes
     fi
+    [ $code -eq 0 ] || append_to_push_history failed
     call_role_hook post_push
     packages_allow_daemon_starts
     rm -rf "$INCOMING" "$REASON" "$REASON.refused"

@@ -16,9 +16,10 @@ export const WRITABLE_FOLDERS_FILE = "/etc/ha-cluster/writable-folders";
 
 /** Renders the files from which the server scripts read the group's packages, build, entry point and writable folders. */
 export function renderAppOptionFiles(group: ProxySettings): ConfigFile[] {
-  const { dependencies, packageIndex, build, packages = [], writable = [], disposable = [] } = group;
+  const { dependencies, packageIndex, nodeMirror, build, packages = [], writable = [], disposable = [] } = group;
   const installer = findDependencyInstaller(group);
   const index = packageIndex === undefined ? "" : new URL(packageIndex).href;
+  const urls = [index, ...(nodeMirror === undefined ? [] : [new URL(nodeMirror).href])];
   const entryPoint = ENTRY_POINT_KEYS.find((key) => group[key] !== undefined);
   const linesByPath = {
     [APP_PACKAGES_FILE]: sortUnique([
@@ -31,7 +32,7 @@ export function renderAppOptionFiles(group: ProxySettings): ConfigFile[] {
       ...(installer
         ? [
             `. ${SERVER_SCRIPTS_DIR}/install-dependencies.sh`,
-            `${installer.shellFunction} ${quoteForShell(normalizeReleasePath(dependencies!))} ${quoteForShell(index)}`,
+            `${installer.shellFunction} ${quoteForShell(normalizeReleasePath(dependencies!))} ${urls.map(quoteForShell).join(" ")}`,
           ]
         : []),
       ...(build === undefined ? [] : [`sh -c ${quoteForShell(build)}`]),

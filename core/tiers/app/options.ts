@@ -27,6 +27,13 @@ const pythonCallableSchema = (example: string) =>
     example,
   );
 
+const mirrorUrlSchema = (example: string) =>
+  patternStringSchema(
+    /^https?:\/\/[\w.:[\]-]+(\/[\w./%~+@-]*)?$/,
+    "an HTTP or HTTPS URL without credentials (those belong in `secrets`)",
+    example,
+  );
+
 /** The optional keys of an application group that pass from the stack file into the plan under the same name. */
 export const appOptionsSchema = z.object({
   deployKeys: mapOf(
@@ -78,18 +85,18 @@ export const appOptionsSchema = z.object({
       "a pip requirements file (`*.txt`), `pyproject.toml`, `Gemfile` or `composer.json`, matching `runtime`, or `package.json`; not for Java; needs `release`",
     effect: BUILD_EFFECT,
   }),
-  packageIndex: patternStringSchema(
-    /^https?:\/\/[\w.:[\]-]+(\/[\w./%~+@-]*)?$/,
-    "an HTTP or HTTPS URL without credentials (those belong in `secrets`)",
-    "https://pypi.example.com/simple",
-  )
-    .optional()
-    .register(docs, {
-      description: "The URL of the package index for `dependencies`",
-      default: "PyPI, RubyGems.org, Packagist or npm",
-      limits: "no credentials; needs `dependencies`",
-      effect: "nothing: The next build uses the new index",
-    }),
+  packageIndex: mirrorUrlSchema("https://pypi.example.com/simple").optional().register(docs, {
+    description: "The URL of the package index for `dependencies`",
+    default: "PyPI, RubyGems.org, Packagist or npm",
+    limits: "no credentials; needs `dependencies`",
+    effect: "nothing: The next build uses the new index",
+  }),
+  nodeMirror: mirrorUrlSchema("https://mirror.example.com/nodejs").optional().register(docs, {
+    description: "The URL from which a build [downloads Node.js](runtimes.md#the-nodejs-version)",
+    default: "`https://nodejs.org/dist`",
+    limits: "no credentials; needs `runtime: node` or `dependencies: package.json`",
+    effect: "nothing: The next build uses the new mirror",
+  }),
   build: text("a command", "python manage.py collectstatic --noinput").optional().register(docs, {
     description:
       "A [build command](runtimes.md#dependencies-and-builds) that one server runs in a new release, after `dependencies` and before `migrate`",

@@ -12,6 +12,13 @@ export interface Release {
   image?: string;
   /** The archive to upload. Absent if the release is not on the local machine but all servers already have it. */
   archive?: ReleaseArchive;
+  /**
+   * Set instead of `archive` for a folder with a Dockerfile. Builds the image, once for each architecture.
+   *
+   * @param echo receives the builder's output
+   * @throws an error whose message continues a sentence about the folder
+   */
+  buildArchive?: (architecture: string, echo?: (text: string) => void) => Promise<ReleaseArchive>;
 }
 
 /** The application release of each server group, keyed by the group's name. */
@@ -28,7 +35,9 @@ export function isJarRelease(release: string | undefined): boolean {
 export const BUILD_SETTINGS_ENTRY = "(build settings)";
 
 /** Lists the settings that can give a release a new name although its archive stays the same. */
-export function listReleaseNameInputs({ from, files }: Release): string[] {
+export function listReleaseNameInputs({ from, path, files, buildArchive }: Release): string[] {
+  // A change to the folder need not change the image.
+  if (buildArchive) return [path];
   return [from, ...files.split("\n").filter((line) => line.endsWith(BUILD_SETTINGS_ENTRY))];
 }
 

@@ -41,6 +41,7 @@ export interface RuntimeSettings extends AppOptions {
   maxHeaderSize?: number;
   port?: number;
   environment?: readonly (readonly [name: string, value: string])[];
+  variableTemplates?: readonly (readonly [name: string, template: unknown])[];
 }
 
 /** The settings for the application's systemd service. `internal` is the IP address that the application listens on. */

@@ -17,17 +17,27 @@ export function listStaticFolders({ static: folders = {} }: AppOptions): { prefi
     .map(([path, folder]) => ({ prefix: normalizeUrlPrefix(path), folder: `${normalizeReleasePath(folder)}/` }));
 }
 
+/** Lists the parts of the `static` folders that are shared, in the same form. */
+export function listSharedStaticFolders(
+  group: AppOptions & { shared?: string[] },
+): { prefix: string; folder: string }[] {
+  return (group.shared ?? []).flatMap((name) =>
+    listStaticFolders(group).flatMap(({ prefix, folder }) => {
+      const shared = `${name}/`;
+      if (folder.startsWith(shared)) return [{ prefix, folder }];
+      return shared.startsWith(folder) ? [{ prefix: prefix + shared.slice(folder.length), folder: shared }] : [];
+    }),
+  );
+}
+
 /**
  * Lists the URL paths of the shared folders. Those that `static` serves are `known`. For the others, `likely` has the
  * paths under which applications conventionally serve them.
  */
 export function listSharedUrlPrefixes(group: AppOptions & { shared?: string[] }): Record<"known" | "likely", string[]> {
   const statics = listStaticFolders(group);
-  const findPrefixes = (shared: string): string[] =>
-    statics.flatMap(({ prefix, folder }) => {
-      if (folder.startsWith(shared)) return [prefix];
-      return shared.startsWith(folder) ? [prefix + shared.slice(folder.length)] : [];
-    });
+  const findPrefixes = (folder: string): string[] =>
+    listSharedStaticFolders({ ...group, shared: [folder.slice(0, -1)] }).map(({ prefix }) => prefix);
   const folders = (group.shared ?? []).map((folder) => `${folder}/`);
   const likely = folders.filter((folder) => findPrefixes(folder).length === 0).flatMap(guessUrlPrefixes);
   return {

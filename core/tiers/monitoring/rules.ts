@@ -81,6 +81,7 @@ const RECORDING_RULES: Record<string, string> = {
 
 const UNLESS_SERVER_ALERTS = `unless on (customer, server) (${SERVER_UP} == 0 or ${HEALTHY} == 0)`;
 const UNLESS_BACKEND_DOWN = `unless on (customer, server) (haproxy_server_status{${HAPROXY}} and on (customer, proxy) ${BACKEND_DOWN})`;
+const UNLESS_MAINTENANCE = "unless on (customer, proxy) ha_cluster_maintenance";
 const WRITER_BACKENDS = '"database|.+[.]writer"';
 const VIP_HOLDERS = `sum by (customer, vip) (${byServer("ha_cluster_vip_held", "vip")})`;
 const CLOCK_OFFSET = byServer(`node_time_seconds{job="${JOBS.node}"} - timestamp(node_time_seconds)`);
@@ -134,7 +135,7 @@ const OUTAGE_RULES: Record<string, AlertRule> = {
   },
   ServiceDown: {
     // If this load balancer can't even connect, the fault may be its own.
-    expr: `min by (customer, proxy) (${PROBE_CHECKED}{job="${JOBS.url}"} and on (customer, server, endpoint) ${PROBE_UP}{job="${JOBS.vip}"} == 1) == 0 unless ${BACKEND_UP} == 0`,
+    expr: `min by (customer, proxy) (${PROBE_CHECKED}{job="${JOBS.url}"} and on (customer, server, endpoint) ${PROBE_UP}{job="${JOBS.vip}"} == 1) == 0 unless ${BACKEND_UP} == 0 ${UNLESS_MAINTENANCE}`,
     for: OUTAGE_DELAY,
     severity: "critical",
     summary: `The service <proxy> is down${DESCRIBE_FAILED_REQUEST}`,
@@ -261,7 +262,7 @@ const VIP_RULES: Record<string, AlertRule> = {
 
 const CAPACITY_RULES: Record<string, AlertRule> = {
   HighErrorRate: {
-    expr: `(${selectResponseRate(',code="5xx"')} > 0.05) / ${selectResponseRate("")} > 0.05 unless ${BACKEND_UP} == 0 unless on (customer, proxy) ALERTS{alertname="ServiceDown",alertstate="firing"}`,
+    expr: `(${selectResponseRate(',code="5xx"')} > 0.05) / ${selectResponseRate("")} > 0.05 unless ${BACKEND_UP} == 0 ${UNLESS_MAINTENANCE} unless on (customer, proxy) ALERTS{alertname="ServiceDown",alertstate="firing"}`,
     for: "5m",
     severity: "critical",
     summary: "{{ $value | humanizePercentage }} of the requests to <proxy> fail with a 5xx status",

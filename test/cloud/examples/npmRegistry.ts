@@ -19,8 +19,7 @@ for (const [path, entry] of Object.entries(lock.packages)) {
   const tarball = name + "/-/" + name.split("/").at(-1) + "-" + version + ".tgz";
   // npm and Yarn take this host to mean the configured registry.
   entry.resolved = "https://registry.npmjs.org/" + tarball;
-  if (!os.includes("linux") || !cpu.includes(process.arch)) continue;
-  downloads.set(name + "@" + version, tarball);
+  if (os.includes("linux") && cpu.includes(process.arch)) downloads.set(name + "@" + version, tarball);
   fs.mkdirSync(name + "/-", { recursive: true });
   documents[name] ??= { name, versions: {}, time: {} };
   documents[name].time[version] = "2026-01-01T00:00:00Z";

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
-import type { Stack } from "../../../clients/pulumi/stack.ts";
+import { exportStackState, type Stack } from "../../../clients/pulumi/stack.ts";
 import { lab } from "./support.ts";
-import { exportStackState } from "../../../clients/pulumi/deployed.ts";
 
 export interface StateResource {
   urn: string;

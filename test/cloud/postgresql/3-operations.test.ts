@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { exportStackState } from "../../../clients/pulumi/deployed.ts";
+import { exportStackState } from "../../../clients/pulumi/stack.ts";
 import { readInventory } from "../../../commands/recover/inventory.ts";
 import { describeStep } from "../harness/journey.ts";
 import { componentProject as project } from "../harness/memberProject.ts";

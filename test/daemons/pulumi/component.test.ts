@@ -3,11 +3,12 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
-import { exportStackState, parseStateResources, readDeployedCluster } from "../../../clients/pulumi/deployed.ts";
+import { parseStateResources, readDeployedCluster } from "../../../clients/pulumi/deployed.ts";
 import { readStackConfig } from "../../../clients/pulumi/stackConfig.ts";
-import { Stack } from "../../../clients/pulumi/stack.ts";
+import { exportStackState, Stack } from "../../../clients/pulumi/stack.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { temporaryFolder } from "../../support/folder.ts";
+import { lastScreen } from "../../support/lastScreen.ts";
 import { startCloudApi } from "../../support/program.ts";
 
 /* Runs fixtures/userProgram.ts in the real engine, with stand-ins for the cloud. The tests build on each other. */
@@ -74,7 +75,7 @@ test("a failed step is the only error, and the next run completes the cluster", 
   // lb-dc1 is the jump host of app-dc1-1, so its release cannot start.
   const failed = await run("up", "function", { ...variables, STUB_FAILS: "lb-dc1-config" });
   assert.notEqual(failed.code, 0);
-  assert.match(failed.output, /the stub refuses/);
+  assert.match(lastScreen(failed.output), /lb-dc1[^]*the stub refuses/);
   assert.doesNotMatch(failed.output, /program ended|did not come to its end|unhandled/);
   const { code, output, changes } = await run("up", "function", variables);
   assert.equal(code, 0, output);
@@ -92,7 +93,7 @@ test("a plain `destroy` deletes nothing, and names `mayDestroy`", async () => {
 test("HaCluster takes over with a parent and an explicit provider, also after a failed attempt", async () => {
   await stack.runOrThrow(["config", "set", "pulumi:disable-default-providers", '["openstack"]']);
   const stopped = await run("up", "protected", { STUB_REPLACES: "lb-dc2" });
-  assert.match(stopped.output, /Pulumi would replace the server lb-dc2/);
+  assert.match(lastScreen(stopped.output), /Pulumi would replace the server lb-dc2/);
   assert.deepEqual(stopped.changes, []);
 
   const { code, output, changes } = await run("up", "protected");

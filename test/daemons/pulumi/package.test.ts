@@ -156,7 +156,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
   test("commands act on the selected stack of the project in the current folder", async () => {
     const output = await succeed("plan");
-    assert.match(output, /what this changes[^]*acme-lb-dc1/);
+    assert.match(output, /acme-lb-dc1[^]*what this changes/);
     assert.doesNotMatch(output, /warning|Not compared/);
     assert.match((await runInstalled(project, ["status"], env)).stderr, /Stack acme has no servers yet/);
     const outside = await runInstalled(project, ["status"], env, folder.path);

@@ -57,6 +57,10 @@ async function deploy(dockerfile: string, keys: RawStack = {}, options = {}): Pr
   return app.deploy({ ...keys, release: await buildImageArchive(dockerfile, BUSYBOX, options) }, {});
 }
 
+/** The application's folder in /proc. The service's main process only supervises it. */
+const locateProcess = async (): Promise<string> =>
+  `/proc/${await app.machine.output(`pgrep -n -P ${await app.readMainPid()}`)}`;
+
 const execInImage = (script: string): Promise<string> =>
   app.machine.output(`/opt/ha-cluster/exec-over-ssh.sh $$ sh -c '${script}' </dev/null`);
 
@@ -76,11 +80,10 @@ test("an image runs with its own entry point, user, environment, folder and port
 });
 
 test("the image has no privileges, and cannot reach the server's files", async () => {
-  const status = await app.machine.output(`cat /proc/${await app.readMainPid()}/status`);
+  const status = await app.machine.output(`cat ${await locateProcess()}/status`);
   assert.match(status, /^Uid:\t33\t33\t33\t33$[^]*^CapEff:\t0+$[^]*^CapBnd:\t0+$/m);
-  const proxy = await app.machine.output("systemctl show --value -p MainPID app-static");
   const attempts = [
-    `ls /proc/${proxy}/root/`,
+    "ls /proc/*/root/srv/app /proc/*/fd/*/srv/app 2>&1 | grep releases",
     "ls /srv/app",
     "ls /.ha-cluster/etc/ha-cluster/secrets",
     "unshare -U true",
@@ -107,7 +110,7 @@ test("other machines cannot reach the image on a low port", async () => {
 });
 
 test("a rotated password and CA are visible without a restart", async () => {
-  const read = `cat /proc/${await app.readMainPid()}/root/.ha-cluster/etc/app-database-ca.pem`;
+  const read = `cat ${await locateProcess()}/root/.ha-cluster/etc/app-database-ca.pem`;
   for (const text of ["first", "second"]) {
     await app.machine.output(`cd /etc && echo ${text} | tee app-database-ca.pem.new >app-database-password &&
       mv app-database-ca.pem.new app-database-ca.pem`);
@@ -132,6 +135,7 @@ const REFUSED: Record<string, [dockerfile: string, message: RegExp]> = {
   "has no command": [BASE, /neither ENTRYPOINT nor CMD/],
   "lacks its command": [`${BASE}\nCMD ["puma"]`, /puma is missing from the image/],
   "lacks its user": [`${BASE}\nUSER rails\nCMD ["sh"]`, /user rails is not in its \/etc\/passwd/],
+  "has an unknown stop signal": [`${BASE}\nSTOPSIGNAL 99\nCMD ["sh"]`, /STOPSIGNAL/],
   "wants the agent's port": [`${BASE}\nEXPOSE 920\nCMD ["sh"]`, /port 920, which the server reserves/],
 };
 for (const [name, [dockerfile, message]] of Object.entries(REFUSED))
@@ -186,7 +190,7 @@ test("a folder that becomes shared keeps its files, sees a late mount, and can b
   assert.match(await app.request("/uploads/late.txt", "-i"), /^server: nginx[^]*late$/im);
 
   const readInApp = async (): Promise<string> =>
-    (await app.machine.run(`cat /proc/${await app.readMainPid()}/root/srv/app_shared/app/uploads/late.txt`)).stdout;
+    (await app.machine.run(`cat ${await locateProcess()}/root/opt/shop/uploads/late.txt`)).stdout;
   await app.machine.output("systemctl stop srv-app_shared.timer srv-app_shared.mount && systemctl restart app");
   await until(
     "the application",
@@ -194,12 +198,34 @@ test("a folder that becomes shared keeps its files, sees a late mount, and can b
     (page) => page === "v2",
   );
   assert.equal(await readInApp(), "");
+  assert.equal(await execInImage("touch uploads/lost.txt 2>/dev/null || echo refused"), "refused");
   await app.machine.output("systemctl start srv-app_shared.mount");
-  assert.equal(await readInApp(), "late\n");
+  await until("the mount", readInApp, (text) => text === "late\n");
+  await app.machine.output("cd /export/app && mv uploads old && cp -a old uploads && echo restored >uploads/late.txt");
+  await until("the replaced folder", readInApp, (text) => text === "restored\n");
+  await app.machine.output("cd /export/app && rm -r uploads && ln -s ../../.. uploads");
+  assert.equal(await execInImage("ls uploads"), "");
 
   app.stack = DEFAULT_HEALTH_CHECK;
   assertDone(await deploy(dockerfile));
   assert.equal(await execInImage("echo uploads/*"), "uploads/early.txt uploads/seed.txt");
+});
+
+test("a shared folder inside a writable one is a mount too, and nginx serves it", async () => {
+  const dockerfile = describeShop("v2", "RUN mkdir -p public/media && echo seed >public/media/seed.txt");
+  const keys = { static: { "/assets": "app/public" }, writable: ["app/public"], keepReleases: 2 };
+  app.stack = { ...DEFAULT_HEALTH_CHECK, storage: { size: 1, datacenters: ["dc2", "dc3"] } };
+  assertDone(await deploy(dockerfile, { ...keys, shared: ["app/public/media"] }));
+  await execInImage("rm public/media; mkdir -p public/media && echo new >public/media/new.txt");
+  assert.equal(await app.machine.output("cat /export/app/public/media/new.txt"), "new");
+  assert.match(await app.request("/assets/media/new.txt", "-i"), /^server: nginx[^]*new$/im);
+  const pid = await app.readMainPid();
+  assertDone(await deploy(dockerfile, { ...keys, shared: ["app/public/media"] }));
+  assert.equal(await app.readMainPid(), pid);
+
+  app.stack = DEFAULT_HEALTH_CHECK;
+  assertDone(await deploy(dockerfile, keys));
+  assert.equal(await execInImage("ls -A public/media"), "seed.txt");
 });
 
 test("a scheduled job runs inside the image", async () => {
@@ -251,5 +277,5 @@ test("with USER root, supervisord starts Apache, and the server still sees no ro
   assertDone(await deploy(dockerfile, {}, { base: "web-servers" }));
   assert.equal(await app.request(), "supervised");
   assert.equal(await app.machine.output("ps -o user= -C apache2,supervisord | sort -u"), "www-data");
-  assert.match(await app.machine.output(`cat /proc/${await app.readMainPid()}/status`), /^CapEff:\t0+$/m);
+  assert.match(await app.machine.output(`cat ${await locateProcess()}/status`), /^CapEff:\t0+$/m);
 });

@@ -13,6 +13,7 @@ import { buildRoundcube } from "../../cloud/examples/roundcube.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest.ts";
 import { assertDone } from "../harness/databases.ts";
+import { NODE_MIRROR, serveNodeMirror } from "../harness/nodeMirror.ts";
 import { Site } from "../harness/site.ts";
 import { startLocalDatabase } from "../releases/localDatabase.ts";
 
@@ -60,10 +61,11 @@ test("Roundcube serves its login page, and a release with a syntax error is roll
 });
 
 test("Express is installed with npm, and a release with a syntax error is rolled back", async (t) => {
-  const keys = { ...readExampleKeys("express"), packageIndex: "http://127.0.0.1:8099/" };
+  const keys = { ...readExampleKeys("express"), packageIndex: "http://127.0.0.1:8099/", nodeMirror: NODE_MIRROR };
   const release = join(EXAMPLES, "express");
   const registry = await buildNpmRegistry(join(release, "package.json"), keys.packageIndex);
   const app = await boot(t, "python", ["npm"]);
+  await serveNodeMirror(app.machine);
   await app.machine.mount(registry, "/index");
   await app.machine.output("systemd-run -q python3 -m http.server -b 127.0.0.1 -d /index 8099");
   assertDone(await app.deploy(keys, {}, release));

@@ -9,6 +9,7 @@ import { mountAptArchive } from "../../cloud/examples/packageMirror.ts";
 import type { RawStack } from "../../support/specs.ts";
 import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
 import { findImage } from "../harness/image.ts";
+import { NODE_MIRROR, serveNodeMirror } from "../harness/nodeMirror.ts";
 
 const EXAMPLE = join(ROOT, "docs", "examples", "nextjs");
 /** The machine with the database and the npm registry. */
@@ -23,7 +24,8 @@ export class NextjsSite extends DeploySite {
     const keys = config["ha-cluster:appServers"]!["nextjs"]!;
     delete keys["release"];
     const environment = { DATABASE_URL: `mysql://app@${SERVICES_ADDRESS}/app` };
-    super({ ...keys, connectionUrls: false, environment, packageIndex: REGISTRY_URL }, EXAMPLES_RELEASE);
+    const mirrors = { packageIndex: REGISTRY_URL, nodeMirror: NODE_MIRROR };
+    super({ ...keys, ...mirrors, connectionUrls: false, environment }, EXAMPLES_RELEASE);
     this.stack = { services: { web: { http: 80, https: 443, certificate: "www" } } };
   }
 
@@ -38,7 +40,10 @@ export class NextjsSite extends DeploySite {
       printf '%s\\n' [mysqld] bind-address=0.0.0.0 skip-grant-tables skip-name-resolve >/etc/mysql/mariadb.conf.d/99-test.cnf
       systemctl start mariadb; mariadb -e 'CREATE DATABASE app'
       systemd-run -q python3 -m http.server -d /index 8099`);
-    this.prepareServer = (machine) => mountAptArchive(machine, archive);
+    this.prepareServer = async (machine) => {
+      await mountAptArchive(machine, archive);
+      await serveNodeMirror(machine);
+    };
     await super.boot();
     await this.addServer();
     await this.addServer();

@@ -10,6 +10,8 @@ import { LAB_PASSPHRASE, ROOT } from "../../../dev/harness/lab/paths.ts";
 import { until } from "../../../clients/process/poll.ts";
 import { Stack } from "../../../clients/pulumi/stack.ts";
 import { StackFile } from "../../../dev/harness/stackFile.ts";
+import type { HistoryEntry } from "../../../commands/history/mergeHistory.ts";
+import { lastScreen } from "../../support/lastScreen.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import { startProcess } from "../../support/startProcess.ts";
@@ -27,7 +29,7 @@ const client = ExternalClient.create(site);
 const folder = temporaryFolder();
 const [keyFile, configFile] = [join(folder.path, "key"), join(folder.path, "Pulumi.acme.yaml")];
 const STACK_ARGUMENTS = ["--stack", "acme", "--config-file", configFile];
-const UP = ["pulumi", "up", "--yes", "--skip-preview", "--suppress-outputs"];
+const UP = ["pulumi", "up", "--yes", "--skip-preview"];
 let stack: Stack;
 /** The server that runs the migration and is usually updated first, and the other one. */
 let first: Machine, second: Machine;
@@ -116,7 +118,7 @@ test("beside a drained server, only a change that restarts the other one is refu
 
   const refusal = new RegExp(`${first.name} is the last healthy server .*${second.name} is drained`);
   await setSecret("appServers.app.secrets.TOKEN", "the second token");
-  assert.match(await run("failed", ...UP), refusal);
+  assert.match(lastScreen(await run("failed", ...UP)), refusal);
   await setSecret("appServers.app.secrets.TOKEN", "the first token");
   writeShop("v2");
   assert.match(await run("failed", ...UP), refusal);
@@ -127,6 +129,17 @@ test("beside a drained server, only a change that restarts the other one is refu
   await run("ok", "env", "HA_CLUSTER_RESTART_LAST_HEALTHY=1", ...UP);
   assert.equal(await first.output("cat /srv/app/current/page.txt"), "v2");
   await run("ok", ...HA_CLUSTER, "server", "ready", second.name);
+});
+
+test("a failed release ends with its server, cause and fix, and is one row of the history", async (t) => {
+  writeFileSync(join(folder.path, "shop", "wsgi.py"), "import no_such_module\n");
+  t.after(() => writeShop("v2"));
+  const screen = lastScreen(await run("failed", ...UP));
+  t.diagnostic(screen);
+  assert.match(screen, new RegExp(`${first.name}[^]*no_such_module[^]*pulumi up`));
+  const history = await run("ok", ...HA_CLUSTER, "history", "--json", "--limit", "1");
+  const { result, failedServers } = (JSON.parse(history) as { operations: HistoryEntry[] }).operations[0]!;
+  assert.deepEqual([result, failedServers], ["failed", [first.name]]);
 });
 
 test("an unhealthy server is repaired first, and so is a group without a healthy server", async () => {

@@ -247,7 +247,7 @@ export class Machine {
   }
 
   /** Runs a push as it would run over SSH: under the machine's systemd, with only the machine's capabilities. */
-  push(role: string, bundle: "files" | "secrets", text: string): Promise<ShellResult> {
+  push(role: string, bundle: "files" | "secrets" | "packages", text: string): Promise<ShellResult> {
     return this.script(["push.sh", role, bundle], text);
   }
 

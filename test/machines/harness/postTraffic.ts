@@ -35,7 +35,15 @@ export async function withPostTraffic(
       },
     ],
     // A configured `httpReuse` keeps idle connections long enough for this low request rate.
-    backends: [{ ...backend, servers, sessionCookie: undefined, options: { httpReuse: "always" } }],
+    backends: [
+      {
+        ...backend,
+        servers,
+        sessionCookie: undefined,
+        hasMaintenanceSwitch: undefined,
+        options: { httpReuse: "always" },
+      },
+    ],
     metrics: { ...planned.metrics, address },
     extraLines: {
       defaults: [`source ${address}`],

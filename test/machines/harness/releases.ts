@@ -20,15 +20,17 @@ def application(environ, start):
 /** Uploads and unpacks a release, like components/release.ts. */
 export async function uploadRelease(
   machine: Machine,
-  { path, archive }: Release,
-  kib = archive!.kib,
+  { path, archive: given, buildArchive }: Release,
+  claimedKib?: number,
 ): Promise<ShellResult & { packedKib: number }> {
+  const archive = given ?? (await buildArchive!(await machine.output("dpkg --print-architecture")));
+  const kib = claimedKib ?? archive.kib;
   const name = path.replace("releases/", "");
   const listLayers = async (): Promise<string[]> =>
     (await machine.output(`/opt/ha-cluster/release-room.sh ${name} ${kib} ${kib} upload`)).match(/\w{64}/g) ?? [];
-  const packed = await (archive!.packedWithout?.(await listLayers()) ?? archive!.packed());
+  const packed = await (archive.packedWithout?.(await listLayers()) ?? archive.packed());
   await machine.run("cd && base64 -d >.ha-cluster-release", readFileSync(packed.path).toString("base64"));
-  const args = `${name} ${archive!.kind} ${packed.sha256} ${kib} .ha-cluster-release`;
+  const args = `${name} ${archive.kind} ${packed.sha256} ${kib} .ha-cluster-release`;
   return { ...(await machine.run(`cd && /opt/ha-cluster/bring-release.sh ${args}`)), packedKib: packed.kib };
 }
 

@@ -1,15 +1,11 @@
-import { execOrThrow } from "../../../clients/process/exec.ts";
-import { ROOT } from "../../../dev/harness/lab/paths.ts";
-import { computeScriptsVersion, renderScriptInstaller, type Scripts } from "../../../core/push/render/scripts.ts";
-import { temporaryFolder } from "../../support/folder.ts";
+import type { Scripts } from "../../../core/push/render/scripts.ts";
 import { readScripts } from "../harness/bundles.ts";
 import { assertDone } from "../harness/databases.ts";
+import { evaluateInLatestRelease, runScriptInstaller } from "../harness/latestRelease.ts";
 import { TestDatabaseCluster } from "../harness/rendered-databases.ts";
 import type { ShellResult } from "../harness/shell.ts";
 
-const RELEASE_0_3_0 = "4de125c0";
-
-/** Records what that release's own test harness would push to each server. */
+/** Records what the test harness of 0.3.0 would push to each server. */
 const RECORD_BUNDLES = `
 const { TestDatabaseCluster } = require("./test/machines/harness/rendered-databases.ts");
 const { readScripts } = require("./test/machines/harness/bundles.ts");
@@ -30,16 +26,8 @@ export class ReleasedDatabaseCluster extends TestDatabaseCluster {
   private release: Release | undefined;
 
   override async bootstrap(): Promise<this> {
-    const folder = temporaryFolder();
-    try {
-      await execOrThrow("sh", ["-c", 'git archive "$0" | tar -x -C "$1"', RELEASE_0_3_0, folder.path], { cwd: ROOT });
-      await execOrThrow("npm", ["ci", "--omit=dev", "--ignore-scripts", "--prefer-offline"], { cwd: folder.path });
-      const settings = JSON.stringify([this.engine, this.keys, this.otherKeys]);
-      const args = ["--require", "tsx/cjs", "-p", RECORD_BUNDLES, settings];
-      this.release = JSON.parse(await execOrThrow(process.execPath, args, { cwd: folder.path })) as Release;
-    } finally {
-      folder.remove();
-    }
+    const settings = [this.engine, this.keys, this.otherKeys];
+    this.release = (await evaluateInLatestRelease(RECORD_BUNDLES, settings)) as Release;
     await super.bootstrap();
     this.release = undefined;
     return this;
@@ -67,9 +55,7 @@ export class ReleasedDatabaseCluster extends TestDatabaseCluster {
     return this.servers[index]!.push(this.role(index), "secrets", this.release.bundles[index]!.secrets);
   }
 
-  private async installScripts(index: number, scripts: Scripts): Promise<void> {
-    const installer = renderScriptInstaller(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster");
-    const command = `sh -s ${this.role(index)} ${computeScriptsVersion(scripts)}`;
-    assertDone(await this.servers[index]!.run(command, installer, undefined, 120));
+  private installScripts(index: number, scripts: Scripts): Promise<void> {
+    return runScriptInstaller(this.servers[index]!, this.role(index), scripts);
   }
 }

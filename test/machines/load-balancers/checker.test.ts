@@ -17,7 +17,7 @@ import { specOf, stackOnExistingHosts } from "../../support/specs.ts";
 import { assertDone } from "../harness/load-balancers.ts";
 import { BalancerTrio, untilCheckFails, withFault } from "../harness/balancerTrio.ts";
 import type { Machine } from "../harness/machine.ts";
-import { RENDERED_APP_ADDRESS, testNetworkSpec } from "../harness/rendered.ts";
+import { RENDERED_APP_ADDRESS, RENDERED_VIPS, renderBalancerBundles, testNetworkSpec } from "../harness/rendered.ts";
 import { runSyncOrThrow } from "../harness/shell.ts";
 import { Site } from "../harness/site.ts";
 
@@ -162,6 +162,39 @@ describe("a partition that leaves both sides their gateway", () => {
       ),
     );
   });
+});
+
+test("a maintenance switch survives a push, and reaches a load balancer that was off or has lost it", async () => {
+  const [first, second] = trio.balancers as [Machine, Machine];
+  const switchOnFirst = (state: string) => first.output(`/opt/ha-cluster/maintenance.pl ${state} ann web`);
+  const untilLoaded = async (expected: boolean): Promise<void> => {
+    const script = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show acl /etc/haproxy/maintenance.acl'";
+    for (const each of trio.balancers)
+      await until(
+        `${each.name} to follow the switch`,
+        () => each.run(script),
+        ({ code, stdout }) => code === 0 && stdout.includes(" web") === expected,
+        { seconds: 60 },
+      );
+  };
+  await trio.untilSettled();
+  await switchOnFirst("on");
+  await untilLoaded(true);
+  const changed = renderBalancerBundles({ clients: { connections: 999 } });
+  assertDone(await first.push("load-balancer", "files", changed[0]));
+  await trio.untilSettled();
+  assert.match(trio.runOnGateway("curl", "-si", `http://${RENDERED_VIPS[0]!}/`), /^HTTP\S+ 503/);
+
+  await second.output("rm /var/lib/ha-cluster/service-maintenance; systemctl restart haproxy");
+  await untilLoaded(true);
+  await first.output("/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'clear acl /etc/haproxy/maintenance.acl'");
+  await untilLoaded(true);
+
+  second.powerOff();
+  await switchOnFirst("off");
+  await second.powerOn();
+  await untilLoaded(false);
+  await trio.untilServing();
 });
 
 test("replacing the older track scripts with the checker, one load balancer at a time, fails no request", async () => {

@@ -86,6 +86,7 @@ function describeServer(name: string, role: string): Series {
       ha_cluster_failover_timestamp_seconds: LONG_AGO,
       'ha_cluster_gateway_reachable family="ipv4"': "1",
       ha_cluster_mail_server_failing: "0",
+      'ha_cluster_maintenance proxy="web"': "_",
       'ha_cluster_problem check="receiver",name="email",text="Login denied"': "_",
       'ha_cluster_certificate_renewal_failing name="www"': "0",
       'ha_cluster_certificate_lifetime_seconds name="www"': `${45 * DAY}`,

@@ -131,6 +131,13 @@ test("a floating IP that the cloud doesn't hairpin is not checked, and raises no
   });
 });
 
+test("the 503s of a service in maintenance raise no alert", () => {
+  assertPromtoolPasses({
+    input_series: buildClusters({ maintenance: "1", status_code: "503", "5xx": "200+200" }, 12),
+    promql_expr_test: [expectFired(12)],
+  });
+});
+
 test("a new VIP has 15 minutes to become reachable", () => {
   assertPromtoolPasses({
     input_series: buildClusters({ "probe.*lb1.*IPv6": "0" }, 17, true),

@@ -18,14 +18,13 @@ let client: ExternalClient;
 let lb2: Machine;
 /** The package versions in the server image. */
 let installed: Record<"haproxy" | "keepalived", string>;
+/** The state of the new server after it got only its packages. */
+let prepared: { keepalived: string; code: number };
 
 before(async () => {
   site = Site.open();
   client = ExternalClient.create(site);
   lb2 = await site.boot("lb2", ["external", "internal"]);
-  assertDone(await lb2.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(lb2, "www"))));
-  assertDone(await lb2.push("load-balancer", "files", BALANCER_BUNDLES.lb2));
-  await untilMaster(lb2);
   await lb2.output(
     buildLocalAptRepositoryScript([
       { package: "haproxy", suffix: "" },
@@ -38,6 +37,13 @@ before(async () => {
     ]),
   );
   installed = { haproxy: await version("haproxy"), keepalived: await version("keepalived") };
+  await lb2.output("dpkg --purge keepalived");
+  assertDone(await push(installed, "packages"));
+  const isUnconfigured = "! systemctl -q is-active keepalived && [ ! -e /etc/ha-cluster/listeners ]";
+  prepared = { keepalived: await version("keepalived"), code: (await lb2.run(isUnconfigured)).code };
+  assertDone(await lb2.push("load-balancer", "secrets", balancerSecretsBundle(await generateCertificate(lb2, "www"))));
+  assertDone(await lb2.push("load-balancer", "files", BALANCER_BUNDLES.lb2));
+  await untilMaster(lb2);
 });
 after(() => site.close());
 
@@ -45,13 +51,13 @@ function version(name: string): Promise<string> {
   return lb2.output(`dpkg-query -W -f='\${Version}' ${name}`);
 }
 
-function push(versions: Partial<typeof installed>): ReturnType<Machine["push"]> {
+function push(versions: Partial<typeof installed>, what: "files" | "packages" = "files"): ReturnType<Machine["push"]> {
   const lines = Object.entries(versions).map(([name, wanted]) => `${name} ${wanted}\n`);
   const bundle = BALANCER_BUNDLES.lb2.replace(
     "==> end",
     `==> /etc/ha-cluster/packages 0644 root:root\n${lines.join("")}==> end`,
   );
-  return lb2.push("load-balancer", "files", bundle);
+  return lb2.push("load-balancer", what, bundle);
 }
 
 async function assertInService(): Promise<void> {
@@ -60,6 +66,10 @@ async function assertInService(): Promise<void> {
 }
 
 const pid = (name: string): Promise<string> => lb2.output(`systemctl show -p MainPID --value ${name}`);
+
+test("a new server installs the pinned versions ahead of its first push, and starts nothing", () => {
+  assert.deepEqual(prepared, { keepalived: installed.keepalived, code: 0 });
+});
 
 test("the versions in the bundle are installed, and the daemons run them", async () => {
   const before = await pid("keepalived");

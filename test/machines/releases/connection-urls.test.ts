@@ -4,6 +4,7 @@ import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderTemporaryAppBundle } from "../../../core/tiers/app/state/temporaryAppBundle.ts";
 import { renderRoleSecretFiles } from "../../../core/push/render/serverFiles.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
+import { planOwnVariables } from "../../../core/tiers/app/plan/variableReferences.ts";
 import { dualStack, specOf } from "../../support/specs.ts";
 import { allowSampleApp, APP_GROUP, appFiles, bootApp } from "../harness/apps.ts";
 import { assertDone } from "../harness/databases.ts";
@@ -13,7 +14,9 @@ import { Site } from "../harness/site.ts";
 const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
 const NETWORK = "198.51.100.192/26";
 const APP_PLAN = createPlan({ ...spec, internal: { ...spec.internal, cidr: NETWORK, builtAs: NETWORK } });
-const NODE = { ...APP_GROUP[0], connectionUrls: true };
+const environment = { ALIAS: "${DATABASE_PASSWORD} at ${DATABASE_PORT}, $${DATABASE_PORT}" };
+const [GROUP] = specOf(dualStack({ appServers: { app: { environment } } })).appServers;
+const NODE = { ...APP_GROUP[0], ...planOwnVariables(spec, GROUP!), connectionUrls: true };
 const FILES = bundleFiles(appFiles(NODE));
 
 let site: Site;
@@ -25,8 +28,9 @@ async function pushSecrets(database: string, node = NODE): Promise<void> {
   assertDone(await machine.push("app-server", "secrets", bundleFiles(files)));
 }
 
-const readUrl = (): Promise<string> =>
-  machine.output("tr '\\0' '\\n' </proc/$(systemctl show --value -p MainPID app)/environ | sed -n s/^DATABASE_URL=//p");
+const readVariable = (name: string): Promise<string> =>
+  machine.output(`tr '\\0' '\\n' </proc/$(systemctl show --value -p MainPID app)/environ | sed -n s/^${name}=//p`);
+const readUrl = (): Promise<string> => readVariable("DATABASE_URL");
 
 before(async () => {
   site = Site.open();
@@ -35,13 +39,15 @@ before(async () => {
 });
 after(() => site.close());
 
-test("the application gets DATABASE_URL, and restarts with a rotated password", async () => {
+test("the application gets DATABASE_URL and its aliases, and restarts with a rotated password", async () => {
   await pushSecrets("first/one");
   assertDone(await machine.push("app-server", "files", FILES));
   assert.equal(await readUrl(), "mysql://app:first%2Fone@198.51.100.200:3306/app");
-  assert.equal(await machine.output("stat -c %a /etc/ha-cluster/secrets/connection-urls"), "600");
+  assert.equal(await machine.output("stat -c %a /etc/ha-cluster/secrets/* | sort -u"), "600");
   await pushSecrets("second");
   assert.equal(await readUrl(), "mysql://app:second@198.51.100.200:3306/app");
+  assert.equal(await readVariable("ALIAS"), "second at 3306, ${DATABASE_PORT}");
+  assert.match(await machine.output("/opt/ha-cluster/exec-over-ssh.sh $$ printenv ALIAS </dev/null"), /^second at/);
 });
 
 test("a new database port reaches the URL in the first step of a two-step rollout", async () => {
@@ -50,6 +56,7 @@ test("a new database port reaches the URL in the first step of a two-step rollou
   const bundle = renderTemporaryAppBundle(plan, { ...NODE, port: 9000 }, FILES, [NODE.port]);
   assertDone(await machine.push("app-server", "files", bundle));
   assert.equal(await readUrl(), "mysql://app:second@198.51.100.200:3307/app");
+  assert.match(await readVariable("ALIAS"), /^second at 3307/);
 });
 
 test("without the key, the URL lasts until the files are pushed, and its files are then deleted", async () => {

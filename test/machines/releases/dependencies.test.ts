@@ -47,12 +47,12 @@ def create_app():
   assert.equal(await app.request(), expected);
 });
 
-test("Composer installs composer.json, and `packages` adds a PHP extension", async (t) => {
+test("Composer installs from `packageIndex` with or without a lock file, and `packages` adds a PHP extension", async (t) => {
   const app = await boot(t, "php", "php-bcmath");
   const library = {
     name: "example/greeting",
     version: "1.0.0",
-    dist: { type: "zip", url: `${packageIndex}greeting.zip` },
+    dist: { type: "zip", url: `${packageIndex}greeting.zip`, reference: "a".repeat(40) },
     autoload: { files: ["greeting.php"] },
   };
   await app.machine.output(`cd /index; echo '<?php const GREETING = "hello";' >greeting.php
@@ -65,7 +65,11 @@ test("Composer installs composer.json, and `packages` adds a PHP extension", asy
   };
   assertDone(await app.deploy(keys, files));
   assert.equal(await app.request(), "hello 0");
-  assertDone(await app.deploy({ ...keys, packages: ["php-bcmath"] }, files));
+  // A developer's lock file names the public download server. The emptied cache is that of a new server.
+  const lock = await app.machine.output(`rm -r /srv/app/.ha-cluster-build/install-home/*
+    sed 's#${packageIndex}#https://api.example.com/#' /srv/app/current/composer.lock`);
+  assert.match(lock, /api\.example\.com/);
+  assertDone(await app.deploy({ ...keys, packages: ["php-bcmath"] }, { ...files, "composer.lock": lock }));
   assert.equal(await app.request(), "hello 1");
   const { stderr } = await app.deploy({ ...keys, packages: ["php-no-such"] }, files);
   assert.match(stderr, /nothing was touched.*Unable to locate package php-no-such/s);

@@ -31,4 +31,8 @@ test("workers and `command` finish their job at every stop, also behind a wrappe
   assertDone(await app.deploy(KEYS, FILES));
   const finished = "()".repeat(STOPS);
   assert.deepEqual(await readLogs(), [`${finished}(`, `${finished}()`, `${finished}()`]);
+
+  const journal = await app.machine.output("journalctl -q -o cat -u app -u app-static");
+  assert.match(journal, /app-static/);
+  assert.doesNotMatch(journal, /SIGKILL|python|workers/);
 });

@@ -4,6 +4,7 @@ import { until } from "../../../clients/process/poll.ts";
 import { buildAptArchive } from "../../cloud/examples/downloads.ts";
 import { AppUnderTest, DEFAULT_HEALTH_CHECK } from "../harness/appUnderTest.ts";
 import { assertDone } from "../harness/databases.ts";
+import { NODE_MIRROR, serveNodeMirror } from "../harness/nodeMirror.ts";
 import { Site } from "../harness/site.ts";
 
 const PAGES = {
@@ -16,6 +17,8 @@ const PAGES = {
   ".well-known/security.txt": "contact",
 };
 
+const NODE_KEYS = { runtime: "node", nodeMirror: NODE_MIRROR };
+
 let site: Site;
 let app: AppUnderTest;
 
@@ -25,6 +28,7 @@ before(async () => {
   const archive = await buildAptArchive(["nodejs", "npm"]);
   site = Site.open();
   app = await AppUnderTest.boot(site, "python", archive);
+  await serveNodeMirror(app.machine);
   app.stack = DEFAULT_HEALTH_CHECK;
 });
 after(() => site.close());
@@ -116,7 +120,8 @@ test("a prebuilt site keeps only its old scripts for a day, and a missing one is
 test("a built site publishes only its documentRoot, and 200.html answers unknown paths", async () => {
   const build = "mkdir dist && echo built | tee dist/index.html >dist/200.html";
   const files = { "package.json": JSON.stringify({ scripts: { build } }) };
-  assertDone(await app.deploy({ runtime: "static", dependencies: "package.json", documentRoot: "dist" }, files));
+  const keys = { runtime: "static", dependencies: "package.json", documentRoot: "dist", nodeMirror: NODE_MIRROR };
+  assertDone(await app.deploy(keys, files));
   for (const path of ["/", "/orders/7"]) assert.equal(await requestWithStatus(path), "built\n 200");
   assert.match(await requestWithStatus("/package.json"), / 404$/);
 });
@@ -127,7 +132,7 @@ test("`runtime: node` runs the build and start scripts of package.json", async (
     "main.js": `require("http").createServer((_, response) =>
       response.end(process.env.NODE_ENV + require("./answer.json"))).listen(process.env.PORT);`,
   };
-  assertDone(await app.deploy({ runtime: "node" }, files));
+  assertDone(await app.deploy(NODE_KEYS, files));
   assert.equal(await app.request(), "production42");
   await app.machine.output("systemctl stop app");
   assert.equal(await app.machine.output("systemctl show --value -p Result app"), "success");
@@ -148,7 +153,7 @@ test("a dependency's install script gets only the package manager's secrets, and
   };
   await app.machine.output("echo hidden-file | install -m 640 -g www-data /dev/stdin /etc/app-database-password");
   for (const version of ["1", "2"])
-    assertDone(await app.deploy({ runtime: "node", secrets, environment: { MODE: "plain" } }, { ...files, version }));
+    assertDone(await app.deploy({ ...NODE_KEYS, secrets, environment: { MODE: "plain" } }, { ...files, version }));
   const found = await app.machine.output("tr '\\0' '\\n' </srv/app/current/node_modules/library/found");
   for (const line of ["MIRROR_LOGIN=needed-1", "NPM_CONFIG_OTP=needed-2", "MODE=plain"])
     assert.ok(found.includes(line), line);

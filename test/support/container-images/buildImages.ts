@@ -9,6 +9,10 @@ const USE_PRIVATE_STORAGE = `${installOnHostUnless("command -v buildah", "builda
   trap 'umount --lazy "$work/storage/overlay" 2>/dev/null || :; rm -rf --one-file-system "$work"' EXIT
   export BUILDAH_ISOLATION=chroot`;
 
+const COPY_TINI = `
+    ${installOnHostUnless("command -v tini-static", "tini")}
+    cp /usr/bin/tini-static work/context/tini`;
+
 const BASES = { apache: "web-servers", rails: "ruby", nextjs: "node" };
 
 export type ExampleImage = keyof typeof BASES;
@@ -50,21 +54,37 @@ export async function buildExampleImages(name: ExampleImage): Promise<string> {
   return join(folder, "images");
 }
 
+export interface ArchiveOptions {
+  format?: "docker-archive" | "oci-archive";
+  base?: string;
+  programs?: string[];
+  /** Whether the context has a static `tini`. */
+  hasTini?: boolean;
+}
+
 /**
  * Builds a Dockerfile whose context has the static `busybox` of the lab's servers, and returns the path of its archive.
  *
  * @param options.base a base image that the Dockerfile names as localhost/NAME
+ * @param options.programs paths in the lab's Debian 13, which the context has in `programs/` with their libraries
  */
 export async function buildImageArchive(
   dockerfile: string,
   busybox: string,
-  { format = "docker-archive", base }: { format?: "docker-archive" | "oci-archive"; base?: string } = {},
+  { format = "docker-archive", base, programs = [], hasTini }: ArchiveOptions = {},
 ): Promise<string> {
+  const copyPrograms = programs.map(
+    (path) => `
+    root=$(dirname "$(dirname "$1")")
+    for file in ${path} $(chroot "$root" ldd ${path} | grep -o '/[^ ]*'); do
+      chroot "$root" cat "$file" | install -D /dev/stdin "work/context/programs$file"
+    done`,
+  );
   const folder = await buildCachedFolder(
     "image",
     `${USE_PRIVATE_STORAGE}
     ${base === undefined ? "" : await importBase(base)}
-    mkdir -p work/context && cp "$1" work/context/busybox
+    mkdir -p work/context && cp "$1" work/context/busybox${copyPrograms.join("")}${hasTini ? COPY_TINI : ""}
     cat >work/context/Dockerfile <<'END_OF_DOCKERFILE'\n${dockerfile}\nEND_OF_DOCKERFILE
     buildah build --layers --timestamp 0 -t shop work/context
     buildah push --quiet shop ${format}:shop.tar`,

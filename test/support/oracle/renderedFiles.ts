@@ -6,6 +6,7 @@ import type { VirtualAddress } from "../../../core/tiers/balancer/plan/vrrp.ts";
 import { EXTRA_LINE_COMMENT } from "../../../core/tiers/balancer/render/haproxySyntax.ts";
 import { MONITORING_PORTS, NODE_METRICS_BACKEND } from "../../../core/tiers/monitoring/monitoring.ts";
 import { SAMPLES } from "../samples.ts";
+import { HAPROXY_AGENT_PORT } from "../../../core/tiers/app/agent.ts";
 import { assertSameItems } from "./assertSameItems.ts";
 
 /**
@@ -90,10 +91,20 @@ function listExpectedKeepalivedSettings(node: PlannedServer): string[] {
 }
 
 /** Lists a server's planned nftables rules. Empty for existing hosts, whose firewall ha-cluster does not manage. */
-function listExpectedNftablesSettings(node: PlannedServer, { source, firewall: { flows } }: Plan): string[] {
+function listExpectedNftablesSettings(node: PlannedServer, { source, firewall, appServers }: Plan): string[] {
+  const { flows, masquerade } = firewall;
   if (source === "existing") return [];
   const describeRule = ({ family, protocol, port, from }: FirewallRule): string =>
     `allows ${family} ${protocol}${port === undefined ? "" : ` ${port}`} from ${from.join(", ") || "anybody"}`;
+  // An application server admits only what concerns its own group.
+  const narrowToGroup = (rule: FirewallRule): FirewallRule[] => {
+    if (node.role !== "app-server") return [rule];
+    if (rule.fromZone === "app") return [{ ...rule, from: [node.internal, ...node.neighbours].sort() }];
+    const isForOthers = appServers.some(({ port }) => port === rule.port && port !== node.port);
+    const isElection = rule.port === HAPROXY_AGENT_PORT && rule.from.includes(masquerade);
+    const holdsElections = Object.keys(node.jobs ?? {}).length > 0 || node.singletonWorkers !== undefined;
+    return isForOthers || (isElection && !holdsElections) ? [] : [rule];
+  };
   return [
     "the policy is drop",
     ...(node.role === "load-balancer"
@@ -101,7 +112,7 @@ function listExpectedNftablesSettings(node: PlannedServer, { source, firewall: {
           ...prefixEachSetting(node.externalInterface, flows["lb-external"].map(describeRule)),
           ...prefixEachSetting(node.internalInterface, flows["lb-internal"].map(describeRule)),
         ]
-      : prefixEachSetting("every interface", flows[firewallZoneOf(node)]!.map(describeRule))),
+      : prefixEachSetting("every interface", flows[firewallZoneOf(node)]!.flatMap(narrowToGroup).map(describeRule))),
   ];
 }
 

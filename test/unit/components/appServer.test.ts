@@ -88,7 +88,7 @@ describe("resource graph of applications on existing hosts", () => {
     assert.deepEqual(waits.get("app-web2-copy"), []);
     assert.deepEqual(waits.get("app-web1-copy"), ["app-web2-config"]);
     assert.deepEqual(waits.get("app-web3-copy"), ["app-web1-config"]);
-    assert.deepEqual(waits.get("lb-dc3-copy"), ["app-web3-config"]);
+    assert.deepEqual(waits.get("lb-dc3-copy"), ["app-web2-config", "app-web1-config", "app-web3-config"]);
     assert.deepEqual(waits.get("lb-dc2-copy"), ["lb-dc3-config"]);
   });
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange } from "../../../core/diff/change.ts";
 import { renderConfigTextByServer } from "../../../core/diff/files.ts";
@@ -33,8 +34,12 @@ describe("resource graph of a dual-stack cluster", () => {
   const resourcesOfType = (type: string): RegisteredResource[] => resources.filter((each) => each.type === type);
 
   before(async () => {
+    const lastPrepared = Promise.withResolvers<true>();
     await pulumi.runtime.setMocks({
-      newResource: ({ type, name, inputs }) => {
+      newResource: async ({ type, name, inputs }) => {
+        // The first database is slow: it finishes only once the last one has its packages.
+        if (name === "db-dc1-packages") lastPrepared.resolve(true);
+        if (name === "db-dc3-config") await Promise.race([lastPrepared.promise, sleep(60_000, null, { ref: false })]);
         resources.push({ type, name, inputs: inputs as Record<string, unknown> });
         return { id: `${name}-id`, state: { ...(inputs as object), name } };
       },
@@ -144,10 +149,10 @@ describe("resource graph of a dual-stack cluster", () => {
   test("every SSH connection verifies the host key, including that of the jump host", () => {
     const secrets = new DerivedSecrets(ROOT_SECRET);
     const commands = resourcesOfType("command:remote:Command");
-    assert.equal(commands.length, 29);
+    assert.equal(commands.length, 38);
     for (const { name, inputs } of commands) {
       const connection = unwrapSecrets(inputs.connection) as { hostKey: string; proxy?: { hostKey: string } };
-      const id = BOOTSTRAP_COMMANDS[name] ?? name.replace(/-(scripts|secrets|config)$/, "");
+      const id = BOOTSTRAP_COMMANDS[name] ?? name.replace(/-(scripts|packages|secrets|config)$/, "");
       assert.equal(connection.hostKey, secrets.hostKey(id).publicKey);
       if (!id.startsWith("lb-")) assert.match(connection.proxy!.hostKey, /^ssh-ed25519 \S+ lb-dc\d$/);
     }
@@ -173,6 +178,14 @@ describe("resource graph of a dual-stack cluster", () => {
       const seenAt = (other: string): number => resources.findIndex((each) => each.name === other);
       assert.ok(seenAt(name) < seenAt(name.replace(/copy$/, "scripts")));
     }
+  });
+
+  test("a new server installs its packages once the load balancers are done, and the rest in its turn", () => {
+    const order = ["lb-dc1-config", "db-dc1-packages", "db-dc2-config", "db-dc1-secrets"];
+    assert.deepEqual(
+      resources.map(({ name }) => name).filter((name) => order.includes(name)),
+      order,
+    );
   });
 
   test("updating a command resource runs the same script as creating it", () => {

@@ -75,6 +75,7 @@ const uploadedFileNames = (all: StateResource[]): Promise<string[]> =>
   Promise.all(
     all
       .filter(({ type }) => type === COPY)
+      .toSorted((a, b) => a.urn.localeCompare(b.urn))
       .map(async ({ inputs }) => basename(await (inputs!["source"] as pulumi.asset.FileAsset).path)),
   );
 
@@ -131,8 +132,8 @@ for (const [hostKind, planned, machines, pushes] of [
     test("nothing is repeated if the previous run completed", () => {
       const pushed = ([name]: [string, string]): boolean => !name.endsWith("-founding");
       assert.deepEqual(
-        Object.entries(commandTexts(built)).filter(pushed),
-        Object.entries(commandTexts(whole)).filter(pushed),
+        Object.entries(commandTexts(built)).filter(pushed).sort(),
+        Object.entries(commandTexts(whole)).filter(pushed).sort(),
       );
       for (const [name, text] of Object.entries(commandTexts(built))) assert.doesNotMatch(text, /# after/, name);
     });

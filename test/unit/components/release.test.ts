@@ -6,6 +6,7 @@ import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
 import { createPlan } from "../../../core/plan/plan.ts";
 import { type PackedArchive, type Release, addReleasePathsToPlan } from "../../../core/tiers/app/release.ts";
 import { dualStack, specOf } from "../../support/specs.ts";
+import { parseCommandText } from "../../../core/state/commandText.ts";
 import { parseDeployedState } from "../../../core/state/parseState.ts";
 
 const SHOP = "releases/shop-0123456789ab";
@@ -15,12 +16,16 @@ const ignoredChanges: Record<string, string[] | undefined> = {};
 const dependencies: Record<string, string[]> = {};
 const inputsByName: Record<string, Record<string, unknown>> = {};
 let archiveCount = 0;
+const builds: string[] = [];
 
 before(async () => {
   await pulumi.runtime.setMocks({
     newResource: ({ name, inputs }) => {
       inputsByName[name] = inputs as Record<string, unknown>;
-      return { id: `${name}-id`, state: { ...(inputs as object), name } };
+      return {
+        id: `${name}-id`,
+        state: { ...(inputs as object), name, stdout: name.endsWith("-architecture") ? "arm64\n" : "" },
+      };
     },
     call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
   });
@@ -37,22 +42,33 @@ before(async () => {
       archiveCount += 1;
       return Promise.resolve({ path: import.meta.filename, sha256: "5ha", kib: 5 });
     };
+    const describeBuild = (from: string): Release => ({
+      from,
+      path: `releases/${from}-1`,
+      files: "",
+      buildArchive: (architecture) => {
+        builds.push(`${from} ${architecture}`);
+        const image = Promise.resolve({ path: import.meta.filename, sha256: "5ha", kib: 5 });
+        return Promise.resolve({ kind: "tar", kib: 34, packed: () => image, packedWithout: () => image });
+      },
+    });
     const releases: Record<string, Release> = {
+      built: describeBuild("built"),
+      grown: describeBuild("grown"),
       shop: { from: "shop", path: SHOP, files: "1 a\n", archive: { kind: "tar", kib: 12, packed } },
       api: { from: "api", path: API, files: "1 b\n" },
     };
-    const services = { web: { http: 80, servers: "shop" }, api: { http: 81, servers: "api" } };
-    const planned = addReleasePathsToPlan(
-      createPlan(specOf(dualStack({ services, appServers: { shop: {}, api: {} } }))),
-      releases,
-    );
+    const groups = Object.keys(releases);
+    const services = Object.fromEntries(groups.map((name, index) => [name, { http: 80 + index, servers: name }]));
+    const appServers = Object.fromEntries(groups.map((name) => [name, {}]));
+    const planned = addReleasePathsToPlan(createPlan(specOf(dualStack({ services, appServers }))), releases);
     new Cluster("cluster", {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
       change: {
         ...computeClusterChange(planned, parseDeployedState([])),
-        serversWithRelease: ["shop-dc1-1", "api-dc1-1"],
+        serversWithRelease: ["shop-dc1-1", "api-dc1-1", "grown-dc1-1"],
       },
       begun: { number: 1, left: {}, steps: [], made: [] },
       releases,
@@ -102,9 +118,19 @@ test("a release that is missing locally is not uploaded; new servers fetch it fr
   assert.match(String(inputsByName["api-dc2-1-config"]!["stdin"]), new RegExp(`^${API}$`, "m"));
 });
 
+test("an image is built for the server's architecture, unless the server has it or can copy it from its group", () => {
+  assert.deepEqual(new Set(builds), new Set(["built arm64"]));
+  assert.match(String(inputsByName["built-dc1-1-release-room"]!["create"]), / built-1 34 34 /);
+  assert.match(String(inputsByName["built-dc1-1-release"]!["create"]), / built-1 tar 5ha 34 /);
+  assert.ok((inputsByName["built-dc1-1-release-copy"]!["triggers"] as string[]).includes("releases/built-1"));
+  assert.equal(parseCommandText(String(inputsByName["grown-dc2-1-release"]!["create"])).release, "releases/grown-1");
+});
+
 test("the state records the contents of each release, for previews", () => {
   assert.deepEqual(inputsByName["cluster"]!["releases"], {
     shop: { from: "shop", path: SHOP, files: "1 a\n" },
     api: { from: "api", path: API, files: "1 b\n" },
+    built: { from: "built", path: "releases/built-1", files: "" },
+    grown: { from: "grown", path: "releases/grown-1", files: "" },
   });
 });

@@ -3,6 +3,7 @@ import { describe, test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
 import { computeClusterChange } from "../../../core/diff/change.ts";
 import { deployedLayout } from "../../../core/diff/deployedLayout.ts";
+import type { ServerOrder } from "../../../components/context.ts";
 import { declareInRolloutOrder } from "../../../components/rolloutOrder.ts";
 import { validate } from "../../../core/config/validate.ts";
 import { createPlan, listServers } from "../../../core/plan/plan.ts";
@@ -14,7 +15,7 @@ import type { StateResource } from "../../../core/state/resources.ts";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
-/** The direct dependencies of each server's update, by server ID. They include the server's jump host. */
+/** The direct dependencies of each server's update, by server ID. */
 function computeDependencies(
   before: RawStack,
   now: RawStack,
@@ -24,8 +25,8 @@ function computeDependencies(
   const standing = parseDeployedState(state(stateOf(createPlan(specOf(before)))));
   const planned = createPlan(validate(now, "dev", deployedLayout(standing)).spec!);
   const dependencies = new Map<string, string[]>();
-  const made = (id: string, gate: pulumi.Resource[], way: string[] = []): { done: pulumi.Resource } => {
-    dependencies.set(id, [...new Set([...(gate as unknown as string[]), ...way])].sort());
+  const made = (id: string, { gate }: ServerOrder): { done: pulumi.Resource } => {
+    dependencies.set(id, [...new Set(gate as unknown as string[])].sort());
     return { done: id as unknown as pulumi.Resource };
   };
   const { mayDelete, mayReplace } = specOf(now);
@@ -33,10 +34,10 @@ function computeDependencies(
   declareInRolloutOrder(planned, change, ["gone" as unknown as pulumi.Resource], {
     declareConnectionDrainWait: (gate) =>
       change.pause?.isDue === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate,
-    balancer: (node, gate) => made(node.id, gate),
-    database: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
-    store: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
-    app: (node, jump, gate) => made(node.id, gate, jump ? [jump.done as unknown as string] : []),
+    balancer: (node, order) => made(node.id, order),
+    database: (node, _, order) => made(node.id, order),
+    store: (node, _, order) => made(node.id, order),
+    app: (node, _, order) => made(node.id, order),
   });
   return dependencies;
 }
@@ -56,8 +57,8 @@ function transitiveDependencies(dependencies: Map<string, string[]>, id: string)
 }
 
 describe("rollout order", () => {
-  test("new storage servers start in parallel, deployed ones change in turn, and applications wait for all three", () => {
-    const now = dualStack({ storage: { size: 1 } });
+  test("new storage servers start in parallel, deployed ones change in turn, and their clients wait for all three", () => {
+    const now = dualStack({ storage: { size: 1 }, appServers: { app: { release: "shop", shared: ["uploads"] } } });
     const countStorageDependencies = (before: RawStack) =>
       ["storage-dc3", "storage-dc2", "storage-dc1", "app-dc3-1"].map(
         (id) =>
@@ -112,7 +113,7 @@ describe("rollout order", () => {
 
   test("application servers wait for the databases if the stack has additional databases or users", () => {
     const waitsFor = (now: RawStack): boolean =>
-      transitiveDependencies(computeDependencies(dualStack(), now), "app-dc3-1").has("db-dc1");
+      transitiveDependencies(computeDependencies(dualStack(), now), "app-dc3-1").has("db-dc3");
     assert.deepEqual([dualStack(), dualStack({ database: { databases: ["blog"] } })].map(waitsFor), [false, true]);
   });
 
@@ -128,44 +129,75 @@ describe("rollout order", () => {
       }
   });
 
-  test("on the first deployment, a server waits only for its jump host and for the preceding server of its role", () => {
+  test("on the first deployment, a server waits only for the load balancers and for the first of its kind", () => {
     const dependencies = computeDependencies(dualStack(), dualStack(), () => []);
     assert.deepEqual(Object.fromEntries(dependencies), {
       "lb-dc3": ["gone"],
       "lb-dc2": ["lb-dc3"],
       "lb-dc1": ["lb-dc2"],
-      "db-dc3": ["gone", "lb-dc3"],
-      "db-dc2": ["db-dc3", "lb-dc2"],
+      "db-dc3": ["lb-dc1"],
+      "db-dc2": ["db-dc3", "lb-dc1"],
       "db-dc1": ["db-dc2", "lb-dc1"],
-      "app-dc3-1": ["gone", "lb-dc3"],
-      "app-dc2-1": ["app-dc3-1", "lb-dc2"],
+      "app-dc3-1": ["lb-dc1"],
+      "app-dc2-1": ["app-dc3-1", "lb-dc1"],
       "app-dc1-1": ["app-dc3-1", "lb-dc1"],
     });
   });
 
-  test("new application servers are created in parallel across datacenters, after the existing ones and the first of each group", () => {
-    const now = dualStack({ appServers: { app: { perDatacenter: 3 }, more: { perDatacenter: 2 } } });
+  test("no server changes while a load balancer may hand over its gateway", () => {
+    const all = { stores: { redis: {} }, storage: { size: 1 }, appServers: { app: {}, more: {} } };
+    const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
+    const withoutBalancer = (state: StateResource[]) => state.filter(({ urn }) => !urn.includes("::lb-dc2"));
+    for (const dependencies of [
+      computeDependencies(dualStack(), dualStack(all)),
+      computeDependencies(dualStack(two), dualStack(all)),
+      computeDependencies(dualStack(all), dualStack(all), withoutBalancer),
+      computeDependencies(dualStack(WITH_WITNESS), dualStack(WITH_WITNESS), undefined, ["dev-witness-dc3"]),
+    ]) {
+      const waits = (id: string, other: string): boolean => transitiveDependencies(dependencies, id).has(other);
+      for (const balancer of dependencies.keys().filter((id) => id.startsWith("lb-")))
+        for (const id of dependencies.keys().filter((each) => each !== balancer))
+          assert.ok(waits(id, balancer) !== waits(balancer, id), `${id} and ${balancer}`);
+    }
+  });
+
+  test("new application servers wait for their group's deployed servers or its first one, and for no other", () => {
+    const now = dualStack({ appServers: { app: { perDatacenter: 2 }, more: { perDatacenter: 2 } } });
     const dependencies = computeDependencies(dualStack(), now);
-    const apps = [...dependencies.keys()].filter((id) => /^(app|more)-/.test(id));
-    const leaders = [
-      "app-dc3-1",
-      "app-dc2-1",
-      "app-dc1-1",
-      ...createPlan(specOf(now))
-        .appServers.filter(({ isBootstrapNode }) => isBootstrapNode)
-        .map(({ id }) => id),
-    ];
-    assert.equal(apps.length, 15);
-    for (const [index, id] of apps.entries())
-      for (const earlier of apps.slice(0, index)) {
-        const alike = id.split("-")[1] === earlier.split("-")[1];
-        assert.equal(
-          transitiveDependencies(dependencies, id).has(earlier),
-          leaders.includes(earlier) || alike,
-          `${id} after ${earlier}`,
-        );
-      }
-    for (const id of leaders) assert.ok(apps.indexOf(id) < new Set(leaders).size, id);
+    const listAwaitedApps = (id: string): string[] =>
+      [...transitiveDependencies(dependencies, id)].filter((each) => /^(app|more)-/.test(each)).sort();
+    for (const at of [1, 2, 3])
+      assert.deepEqual(listAwaitedApps(`app-dc${at}-2`), ["app-dc1-1", "app-dc2-1", "app-dc3-1"]);
+    const waits = [...dependencies.keys()].filter((id) => id.startsWith("more")).map(listAwaitedApps);
+    assert.deepEqual(
+      waits.map(({ length }) => length),
+      [0, 1, 1, 1, 1, 1],
+    );
+  });
+
+  test("groups change side by side, except that they wait for a migration of their database", () => {
+    const appServers = {
+      app: { release: "shop", migrate: "bin/migrate", database: "shop" },
+      api: { release: "api", database: "shop" },
+      blog: { release: "blog", migrate: "bin/migrate", database: "blog" },
+    };
+    const dependencies = computeDependencies(dualStack({ appServers }), dualStack({ appServers }));
+    const listAwaitedOfOtherGroups = (group: string): string[] =>
+      [...transitiveDependencies(dependencies, `${group}-dc1-1`)].filter(
+        (id) => id.split("-")[0]! in appServers && !id.startsWith(group),
+      );
+    assert.deepEqual(Object.keys(appServers).map(listAwaitedOfOtherGroups), [[], ["app-dc3-1"], []]);
+  });
+
+  test("a new site waits for one database server, unless the others may restart", () => {
+    const appServers = { app: {}, blog: { release: "blog", migrate: "bin/migrate", database: "blog" } };
+    const countAwaitedDatabases = (database: object, unhealthy: string[] = []): number => {
+      const dependencies = computeDependencies(dualStack(), dualStack({ appServers, database }), undefined, unhealthy);
+      return [...transitiveDependencies(dependencies, "blog-dc3-1")].filter((id) => id.startsWith("db-")).length;
+    };
+    assert.equal(countAwaitedDatabases({}), 1);
+    assert.equal(countAwaitedDatabases({ settings: { max_connections: 800 } }), 3);
+    assert.equal(countAwaitedDatabases({}, ["dev-db-dc2"]), 3);
   });
 
   test("application servers whose configuration is missing from the state are updated one at a time, because they may be serving", () => {
@@ -185,7 +217,8 @@ describe("rollout order", () => {
 
   test("a new store is available through every load balancer before applications are updated, and a lost store server goes first", () => {
     const stores = { redis: {} };
-    const comes = transitiveDependencies(computeDependencies(dualStack(), dualStack({ stores })), "app-dc3-1");
+    const now = dualStack({ stores, appServers: { app: { uses: ["redis"] } } });
+    const comes = transitiveDependencies(computeDependencies(dualStack(), now), "app-dc3-1");
     for (const at of [1, 2, 3]) assert.ok(comes.has(`redis-dc${at}`) && comes.has(`lb-dc${at}`));
     const lost = computeDependencies(dualStack({ stores }), dualStack({ stores }), (all) =>
       all.filter(({ urn }) => !urn.includes("::redis-dc1")),
@@ -233,7 +266,7 @@ describe("rollout order", () => {
     const standing = [...dependencies.keys()].filter((id) => !id.startsWith("more"));
     for (const id of standing) assert.ok(transitiveDependencies(dependencies, "more-dc3-1").has(id), id);
     assert.ok(transitiveDependencies(dependencies, "db-dc3").has("lb-dc1"));
-    assert.ok(!transitiveDependencies(computeDependencies(now, now), "db-dc3").has("lb-dc1"));
+    assert.ok(!transitiveDependencies(computeDependencies(now, now), "more-dc3-1").has("db-dc1"));
   });
 
   test("a server that moves to another zone waits for the server that leaves that zone, without a dependency cycle", () => {
@@ -255,8 +288,8 @@ describe("rollout order", () => {
 
   test("when the application port changes, application servers are updated last, after a pause", () => {
     const dependencies = computeDependencies(dualStack(), dualStack({ appServers: { app: { port: 9000 } } }));
-    assert.deepEqual(dependencies.get("app-dc3-1"), ["db-dc1", "lb-dc1", "lb-dc3", "pause"]);
-    assert.deepEqual(computeDependencies(dualStack(), dualStack()).get("app-dc3-1"), ["gone", "lb-dc3"]);
+    assert.deepEqual(dependencies.get("app-dc3-1"), ["db-dc1", "lb-dc1", "pause"]);
+    assert.deepEqual(computeDependencies(dualStack(), dualStack()).get("app-dc3-1"), ["lb-dc1"]);
   });
 
   test("removed servers are decommissioned before any other server is updated", () => {

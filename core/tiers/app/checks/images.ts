@@ -1,6 +1,7 @@
 import { REGISTRY_PASSWORD_VARIABLE } from "../container/container.ts";
 import {
   IMAGE_FORMATS_DESCRIPTION,
+  isExplicitPath,
   isImageArchive,
   looksLikeImageReference,
   parseImageReference,
@@ -29,7 +30,7 @@ export function* checkImageKeys(group: Group): Generator<GroupProblem> {
     if (group[key] !== undefined)
       yield { key: [key], cause: "has no effect on an image", hint: "remove it, and change the Dockerfile instead" };
   const reference = release === undefined ? undefined : parseImageReference(release);
-  if (release !== undefined && !reference && !isImageArchive(release))
+  if (release !== undefined && !reference && !isImageArchive(release) && !isExplicitPath(release))
     yield { key: ["release"], cause: `${quote(release)} is not an image`, hint: `give ${IMAGE_FORMATS_DESCRIPTION}` };
   if (reference && registry?.host !== undefined && registry.host !== reference.host)
     yield {

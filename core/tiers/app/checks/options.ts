@@ -51,6 +51,10 @@ export function findReleasePathProblem(path: string, kind = "folder"): Omit<Prob
   };
 }
 
+function installsNode(group: Group): boolean {
+  return normalizeReleasePath(expandRuntimeShorthand(group).dependencies ?? "") === "package.json";
+}
+
 function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
   for (const key of KEYS_THAT_NEED_A_RELEASE)
     if (group[key] !== undefined && group.release === undefined && group.deployKeys === undefined)
@@ -74,8 +78,15 @@ function* checkKeyCombinations(group: Group): Generator<GroupProblem> {
       cause: "applies only to `dependencies`, which is not set",
       hint: "set `dependencies`. For a `build` command, set its package manager's variable in `environment` instead",
     };
-  else if (group.packageIndex !== undefined && !URL.canParse(group.packageIndex))
-    yield { key: ["packageIndex"], cause: "is not a valid URL", hint: "correct its host name or port" };
+  if (group.nodeMirror !== undefined && !installsNode(group))
+    yield {
+      key: ["nodeMirror"],
+      cause: "has no effect, because the group installs no package.json",
+      hint: "remove it, or set `runtime: node` or `dependencies: package.json` and give the group a `release`",
+    };
+  for (const key of ["packageIndex", "nodeMirror"] as const)
+    if (group[key] !== undefined && !URL.canParse(group[key]))
+      yield { key: [key], cause: "is not a valid URL", hint: "correct its host name or port" };
   if (group.buildOnEachServer === true && !hasBuildStep(expandRuntimeShorthand(group)))
     yield {
       key: ["buildOnEachServer"],

@@ -24,11 +24,20 @@ export const container: Runtime = {
   supportedOptions: ["command", "registry", "static"],
   runsImages: true,
   defaultCommand: OWN_COMMAND,
-  sandboxOverrides: { RestrictNamespaces: "mnt user", SystemCallFilter: "@system-service @mount seccomp" },
+  sandboxOverrides: {
+    RestrictNamespaces: "mnt pid user",
+    SystemCallFilter: "@system-service @mount seccomp",
+    // These cover parts of /proc, after which the kernel refuses the image its own. Only root could write there.
+    ProtectHostname: undefined,
+    ProtectKernelLogs: undefined,
+    ProtectKernelTunables: undefined,
+  },
   systemdService: planService(OWN_COMMAND),
   planCustomService: ({ command = OWN_COMMAND, port }) => planService(command, port),
   renderConfigFiles: (group) => {
-    const variables = sortUnique((group.environment ?? []).map(([name]) => name));
+    const variables = sortUnique(
+      [...(group.environment ?? []), ...(group.variableTemplates ?? [])].map(([name]) => name),
+    );
     const settings = { port: group.port, folders: listImageFolders(group), variables };
     return [file(SETTINGS_FILE, `${JSON.stringify(settings, undefined, 2)}\n`)];
   },
@@ -39,13 +48,15 @@ export const container: Runtime = {
 
 function planService(command: string, port?: number): AppService {
   const override = command === OWN_COMMAND ? "" : ` /bin/sh -c ${quoteSystemdArgument(command)}`;
+  // The image's own process 1 gets the stop signal, and passes it on; see image_processes.py.
+  const killMode = command === OWN_COMMAND ? "KillMode=mixed\n" : "";
   return {
     unit: `Wants=${PORTS_UNIT}\nAfter=${PORTS_UNIT}\n`,
     type: "simple",
     start: () => `Environment=PORT=${port} HA_SET_WEB_CONCURRENCY=1
 WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
 ExecStart=${SERVER_SCRIPTS_DIR}/run-in-image.py serve${override}
-TimeoutStopSec=35
+${killMode}TimeoutStopSec=35
 RestartForceExitStatus=0
 `,
   };

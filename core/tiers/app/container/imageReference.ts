@@ -4,7 +4,7 @@ export const IMAGE_LAYOUT_FOLDER = ".image";
 export const DEFAULT_REGISTRY = "docker.io";
 
 export const IMAGE_FORMATS_DESCRIPTION =
-  "an image in a registry, such as ghcr.io/acme/shop:1.2, or an archive from `docker save` (.tar, .tar.gz, .tgz)";
+  "an image in a registry, such as ghcr.io/acme/shop:1.2, an archive from `docker save` (.tar, .tar.gz, .tgz), or a folder with a Dockerfile, such as ./shop";
 
 export interface ImageReference {
   host: string;
@@ -21,6 +21,11 @@ const REFERENCE = new RegExp(
 
 export function isImageArchive(release: string): boolean {
   return /^(?!.*\/[^/]*:[^/]*$).*\.(tar|tar\.gz|tgz)$/i.test(release);
+}
+
+/** Whether a release is written as a path. Without the `./`, a folder's name would also be a valid reference. */
+export function isExplicitPath(release: string): boolean {
+  return /^(\/|\.\.?(\/|$))/.test(release);
 }
 
 /** Parses a reference with Docker's defaults. Returns undefined if the text is not one. */

@@ -7,6 +7,7 @@ REGISTRY_PASSWORD_FILE=/etc/ha-cluster/secrets/registry-password
 REGISTRY_DIR=$RUN/registry
 PULL_MOUNT_POINT=/run/app-pull
 PULL_LIMIT_SECONDS=600
+MAX_INDEX_DEPTH=8
 
 require_image_reference() {
     case $1 in '' | [!A-Za-z0-9]* | *[!A-Za-z0-9._:/@-]*) fail "invalid image reference: $1" ;; esac
@@ -48,16 +49,23 @@ resolve_image_digest() {
 # list_image_layers REFERENCE: writes the output of read-manifest.py to $INCOMING/layers.
 list_image_layers() {
     run_skopeo_for_image "$1" '' inspect --raw --retry-times 2 "docker://$1" >"$INCOMING/manifest"
-    "$HERE/read-manifest.py" "$(dpkg --print-architecture)" <"$INCOMING/manifest" >"$INCOMING/layers"
+    "$HERE/read-manifest.py" "$(dpkg --print-architecture)" <"$INCOMING/manifest" >"$INCOMING/layers" 2>"$INCOMING/why" ||
+        fail "cannot get $1, because $(tail -n 1 "$INCOMING/why") Push it in the OCI format, or deploy it as an archive from \`docker save\`."
 }
 
 # pull_image LAYOUT: downloads the image that the file LAYOUT/reference names, except for the layers that this server has.
 pull_image() {
-    local reference blob bytes kib staging="$BUILD_DIR/release"
+    local reference source blob bytes kib depth=0 staging="$BUILD_DIR/release"
     reference=$(head -c 500 "$1/reference")
     require_image_reference "$reference"
-    list_image_layers "$reference"
-    if grep -qx 'sha256:[0-9a-f]*' "$INCOMING/layers"; then list_image_layers "${reference%@*}@$(cat "$INCOMING/layers")"; fi
+    source=$reference
+    list_image_layers "$source"
+    # skopeo is given the manifest, because it cannot follow nested indexes, and might choose another variant.
+    while grep -qx 'sha256:[0-9a-f]*' "$INCOMING/layers"; do
+        [ $((depth += 1)) -le $MAX_INDEX_DEPTH ] || fail "cannot get $reference, because it has more than $MAX_INDEX_DEPTH levels of nested indexes. Push the image again."
+        source=${reference%@*}@$(cat "$INCOMING/layers")
+        list_image_layers "$source"
+    done
     mkdir -p "$staging/blobs/sha256"
     # skopeo skips the layers that its destination has.
     kib=$(sed -n 's/^sha256:\([0-9a-f]* [0-9]*\)$/\1/p' "$INCOMING/layers" | while read -r blob bytes; do
@@ -65,7 +73,7 @@ pull_image() {
     done | awk '{ sum += $1 } END { printf "%.0f", sum / 1024 }')
     require_room_for_image "$kib"
     chmod 0777 "$staging" "$staging/blobs" "$staging/blobs/sha256"
-    run_skopeo_for_image "$reference" "$staging" copy --quiet --retry-times 2 --remove-signatures "docker://$reference" "oci:$PULL_MOUNT_POINT:image"
+    run_skopeo_for_image "$reference" "$staging" copy --quiet --retry-times 2 --remove-signatures "docker://$source" "oci:$PULL_MOUNT_POINT:image"
     # The temporary user has ended with its service.
     chown -hR root:root "$staging"
     chmod -R u=rwX,go=rX "$staging"

@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -IS
+#!/usr/bin/python3 -BEsS
 """Runs a command in the unpacked image of the release that is the working directory. It needs no privileges.
 
     run-in-image.py run COMMAND…      runs COMMAND
@@ -7,34 +7,39 @@
     run-in-image.py export FOLDER     prints a folder of the image as a tar stream
 
 A user namespace shows the caller, who owns all of the image's files, as the image's user. No other user is mapped.
+
+This is not crun, which refuses to start while a shared folder is unavailable, and cannot start in the units of 0.3.0.
 """
 
-import ctypes
 import fcntl
 import json
 import os
+import re
 import shutil
 import signal
 import socket
 import stat
 import subprocess
 import sys
-import warnings  # noqa: F401 (os.execvpe imports it, and nothing can be imported inside the image)
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple
+
+# Nothing can be imported inside the image.
+from image_processes import start_supervised
+from image_storage import SHARED_MOUNT_POINT, mount_shared_folders, restore_linked_folders
+from image_system import attach_tree, clone_tree, create_user_namespace, drop_privileges, fail, mount
 
 RELEASE = Path.cwd()
 IMAGE = Path("/srv/app/images") / RELEASE.name
 SETTINGS_FILE = Path("/etc/app/container.json")  # see container.ts
 PORT_FILE = Path("/run/app-workers/port")  # for start-proxy.sh
-SHARED_MOUNT_POINT = "/srv/app_shared"
+SHARED_FILE = IMAGE / "shared"  # see unpack-image.sh
 
 # Paths inside the image.
 BUSYBOX = "/.ha-cluster/busybox"
 SERVER_ETC = "/.ha-cluster/etc"
 SERVER_APP_ROOT = "/.ha-cluster/app"  # for a migration, which works on the running release's data; see app-data.py
-SHARED_ORIGINALS = Path("/.ha-cluster/before-sharing")
 # These are links into SERVER_ETC, because a mounted file would keep its content after a rotation.
 ROTATED_FILES = ["app-database-ca.pem", "app-database-password"]
 
@@ -42,25 +47,14 @@ NOBODY = 65534
 PROXIED_PORT = 9202
 LOWEST_PORT = 80  # see container-ports.sh
 RESERVED_PORTS = [920, 9201]
+# SSH, mail, DNS, TLS, databases and message brokers
+OTHER_PROTOCOL_PORTS = [21, 25, 53, 110, 143, 443, 465, 587, 993, 995, 1025, 1883, 2022, 2222, 3306, 5432, 5672, 6379]
+RUNS_ITSELF_AGAIN = re.compile(rb'\bexec (?:.|\\\n)+\s"?\$\{?(?:0|BASH_SOURCE)\b')
 DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # What systemd and ha-cluster set in order to describe the server, and not the image.
 SERVER_VARIABLES = ["HOME", "LANG", "LOGNAME", "OLDPWD", "PATH", "PWD", "SHELL", "TMPDIR", "USER"]
 # What ha-cluster provides unless the image has a value.
 DEFAULT_VARIABLES = ["SERVER_NAME", "WEB_CONCURRENCY"]
-# Entry points hand files to another user, and then become that user. With a single user, there is nothing to do.
-IGNORED_SYSTEM_CALLS = [
-    *["chown", "fchown", "fchownat", "lchown", "setgroups"],
-    *["setgid", "setregid", "setresgid", "setresuid", "setreuid", "setuid"],
-]
-
-AT_FDCWD, AT_RECURSIVE, OPEN_TREE_CLONE = -100, 0x8000, 1
-MOVE_MOUNT_F_EMPTY_PATH, MOVE_MOUNT_T_SYMLINKS = 0x4, 0x10
-CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
-PR_CAPBSET_DROP, PR_SET_NO_NEW_PRIVS = 24, 38
-SCMP_ACT_ALLOW, SCMP_ACT_SUCCEED = 0x7FFF0000, 0x50000
-
-libc = ctypes.CDLL(None, use_errno=True)
-seccomp = ctypes.CDLL("libseccomp.so.2")
 
 
 class User(NamedTuple):
@@ -69,26 +63,31 @@ class User(NamedTuple):
     home: str
 
 
-def fail(message: str, code: int = 1) -> NoReturn:
-    print(message, file=sys.stderr)
-    sys.exit(code)
-
-
-def require(result: int, action: str) -> int:
-    if result < 0:
-        fail(f"Cannot {action}: {os.strerror(ctypes.get_errno())}")
-    return result
-
-
 def read_table(path: str) -> list[list[str]]:
     with suppress(OSError):
         return [line.split(":") for line in Path(path).read_text(errors="replace").splitlines()]
     return []
 
 
-def find_user(name: str) -> User:
-    """An image without USER runs as nobody, so that its entry point does not try to drop privileges again and again."""
-    if not name:
+def list_own_command(config: dict[str, Any]) -> list[str]:
+    return [*(config.get("Entrypoint") or []), *(config.get("Cmd") or [])]
+
+
+def leaves_root_by_itself(config: dict[str, Any]) -> bool:
+    """Whether a script of the image's command has a line such as `exec gosu postgres "$0"`."""
+    search_path = parse_variables(config.get("Env") or []).get("PATH", DEFAULT_PATH)
+    for word in list_own_command(config):
+        name = os.path.join(config.get("WorkingDir") or "/", word) if "/" in word else word
+        with suppress(OSError), open(shutil.which(name, path=search_path) or "", "rb") as file:
+            if file.read(2) == b"#!" and b"id -u" in (text := file.read()) and RUNS_ITSELF_AGAIN.search(text):
+                return True
+    return False
+
+
+def find_user(config: dict[str, Any]) -> User:
+    """As root, an entry point would try to drop privileges again and again. So only an explicit USER may be root."""
+    name = config.get("User", "")
+    if not name or (name.partition(":")[0] in ("root", "0") and leaves_root_by_itself(config)):
         return User(NOBODY, NOBODY, "/root")
     user, _, group = name.partition(":")
     accounts = (row for row in read_table("/etc/passwd") if len(row) > 5 and user in (row[0], row[2]))
@@ -119,7 +118,8 @@ def build_environment(config: dict[str, Any], own_names: list[str]) -> dict[str,
 def choose_port(config: dict[str, Any]) -> int:
     """Behind the proxy, an image keeps its own port, because it may ignore $PORT."""
     exposed = [port.removesuffix("/tcp") for port in config.get("ExposedPorts") or {}]
-    ports = sorted(int(port) for port in exposed if port.isdigit() and port != "22")
+    ports = [int(port) for port in exposed if port.isdigit() and port != "22"]
+    ports.sort(key=lambda port: (port in OTHER_PROTOCOL_PORTS, port))
     variable = parse_variables(config.get("Env") or []).get("PORT", "")
     if variable.isdigit() and (int(variable) in ports or not ports):
         ports = [int(variable)]
@@ -127,6 +127,16 @@ def choose_port(config: dict[str, Any]) -> int:
     if port < LOWEST_PORT or port in RESERVED_PORTS:
         fail(f"The image exposes port {port}, which the server reserves. Make it listen on another port.")
     return port
+
+
+def parse_stop_signal(config: dict[str, Any]) -> int:
+    text = config.get("StopSignal") or "SIGTERM"
+    names = {each.name: each.value for each in signal.Signals}
+    names |= {f"SIGRTMIN+{offset}": signal.SIGRTMIN + offset for offset in range(signal.SIGRTMAX - signal.SIGRTMIN)}
+    number = int(text) if text.isdigit() else names.get(f"SIG{text.upper().removeprefix('SIG')}", 0)
+    if not 0 < number < signal.NSIG:
+        fail(f"The image's stop signal {text} does not exist. Correct STOPSIGNAL in the Dockerfile.")
+    return number
 
 
 def announce_port(port: int) -> None:
@@ -145,20 +155,22 @@ def relay_output() -> None:
     for descriptor in [1, 2]:
         if not os.isatty(descriptor):
             reader, writer = os.pipe()
-            relay = ["/bin/sh", "-c", 'trap "" HUP INT QUIT TERM; exec 3<&0; /bin/cat <&3 &']
-            subprocess.run(relay, stdin=reader, stdout=descriptor, stderr=subprocess.DEVNULL, env={}, check=True)
+            relay = ["/bin/sh", "-c", 'trap "" HUP INT QUIT TERM; exec /bin/cat']
+            subprocess.Popen(relay, stdin=reader, stdout=descriptor, stderr=subprocess.DEVNULL, env={})
             os.dup2(writer, descriptor)
+            os.close(writer)
+            os.close(reader)
 
 
-def enter_image(user_name: str, mounts: dict[str, str]) -> User:
+def enter_image(config: dict[str, Any], mounts: dict[str, str]) -> tuple[User, int]:
     """Mounts after chroot(2), so that the image's symlinks resolve inside it. A chroot also forbids more namespaces."""
     uid, gid, process = os.getuid(), os.getgid(), os.open("/proc/self", os.O_DIRECTORY)
-    require(libc.unshare(CLONE_NEWUSER | CLONE_NEWNS), "create a user namespace (see sysctl user.max_user_namespaces)")
-    flags = OPEN_TREE_CLONE | AT_RECURSIVE | os.O_CLOEXEC
-    trees = {at: require(libc.open_tree(AT_FDCWD, path.encode(), flags), f"open {path}") for at, path in mounts.items()}
+    create_user_namespace()
+    trees = {at: clone_tree(path) for at, path in mounts.items()}
+    server_root = os.open("/", os.O_PATH)
     os.chroot(IMAGE / "root")
     os.chdir("/")
-    user = find_user(user_name)
+    user = find_user(config)
     for name, text in {"setgroups": "deny", "uid_map": f"{user.uid} {uid} 1", "gid_map": f"{user.gid} {gid} 1"}.items():
         os.write(os.open(name, os.O_WRONLY, dir_fd=process), text.encode())
     for at, tree in trees.items():
@@ -169,9 +181,8 @@ def enter_image(user_name: str, mounts: dict[str, str]) -> User:
             target.mkdir(exist_ok=True)
         elif not target.exists():
             target.touch()
-        moved = libc.move_mount(tree, b"", AT_FDCWD, bytes(target), MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_SYMLINKS)
-        require(moved, f"mount {at} in the image")
-    return user
+        attach_tree(tree, str(target))
+    return user, server_root
 
 
 def link(path: Path, target: str) -> None:
@@ -180,24 +191,18 @@ def link(path: Path, target: str) -> None:
         path.symlink_to(target)
 
 
-def link_shared_folders(folders: list[str]) -> None:
-    """Links do not block the start while the storage is down. A folder that is no longer shared is restored."""
-    SHARED_ORIGINALS.mkdir(exist_ok=True)
-    for original in SHARED_ORIGINALS.iterdir():
-        folder = original.name.replace("%", "/")
-        if folder not in folders:
-            # A mount may already cover the link.
-            with suppress(OSError):
-                Path("/", folder).unlink()
-                original.rename(Path("/", folder))
-    for folder in folders:
-        path, original = Path("/", folder), SHARED_ORIGINALS / folder.replace("/", "%")
-        if not os.path.lexists(original):
-            if os.path.lexists(path):
-                path.rename(original)
-            else:
-                original.mkdir()
-        link(path, f"{SHARED_MOUNT_POINT}/{folder}")
+def mount_volumes(volumes: list[str], other_mounts: list[str]) -> None:
+    """A volume stays among the image's files; see app-data.py. As a mount, it cannot be replaced or moved."""
+    for volume in sorted(volumes):
+        if not any(Path("/", volume).is_relative_to(Path("/", each)) for each in other_mounts):
+            target = os.path.realpath(Path("/", volume))
+            if not os.path.lexists(target):
+                os.makedirs(target)
+            mount(target, target)
+
+
+def is_read_only(path: str) -> bool:
+    return bool(os.statvfs(path).f_flag & os.ST_RDONLY)
 
 
 def create_missing_folder(folder: str) -> None:
@@ -208,19 +213,6 @@ def create_missing_folder(folder: str) -> None:
         fail(f"paths start at the image's root. Write {os.path.abspath(folder)[1:]} in the stack file instead.")
     print(f"warning: the image has no folder /{folder}, so it is created empty", file=sys.stderr)
     os.makedirs(f"/{folder}")
-
-
-def drop_privileges() -> None:
-    """Without this, an image whose user is root would keep all capabilities in its namespace."""
-    capability = 0
-    while libc.prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) == 0:
-        capability += 1
-    require(libc.prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "drop privileges")
-    seccomp.seccomp_init.restype = ctypes.c_void_p
-    rules = ctypes.c_void_p(seccomp.seccomp_init(SCMP_ACT_ALLOW))
-    for name in IGNORED_SYSTEM_CALLS:
-        seccomp.seccomp_rule_add(rules, SCMP_ACT_SUCCEED, seccomp.seccomp_syscall_resolve_name(name.encode()), 0)
-    require(seccomp.seccomp_load(rules), "filter system calls")
 
 
 def list_mounts(folders: list[str]) -> dict[str, str]:
@@ -240,9 +232,11 @@ def main(action: str, *arguments: str) -> None:
     config = json.loads((IMAGE / "config.json").read_text())
     settings = json.loads(SETTINGS_FILE.read_text()) if SETTINGS_FILE.exists() else {}
     environment = build_environment(config, settings.get("variables", []))
-    command = list(arguments) or (config.get("Entrypoint") or []) + (config.get("Cmd") or [])
+    command = list(arguments) or list_own_command(config)
     if not command:
         fail("The image has neither ENTRYPOINT nor CMD. Add one, or set the group's `command`.")
+    # The group's `command` and its workers may not know the image's signal.
+    stop_signal = None if arguments else parse_stop_signal(config)
     if action == "check" and "PORT" not in settings.get("variables", []):
         choose_port(config)
     if action == "serve":
@@ -250,25 +244,38 @@ def main(action: str, *arguments: str) -> None:
         if environment["PORT"] == str(PROXIED_PORT) and (port := choose_port(config)) != settings.get("port"):
             environment["PORT"] = environment["LISTEN_PORT"] = str(port)
         announce_port(int(environment["PORT"]))
-    if action in ("run", "serve"):
+    is_running = action in ("run", "serve")
+    if is_running:
         relay_output()
 
-    folders = settings.get("folders", []) if action in ("run", "serve") else []
-    shared = [folder for folder in folders if (RELEASE / folder).is_symlink()]
-    mounts = list_mounts([folder for folder in folders if folder not in shared and (RELEASE / folder).is_dir()])
-    # The application and its workers start at the same time. The lock ends with execve(2).
-    fcntl.flock(os.open(IMAGE / "config.json", os.O_RDONLY), fcntl.LOCK_EX)
+    folders = settings.get("folders", []) if is_running else []
+    folders = [folder for folder in folders if not (RELEASE / folder).is_symlink() and (RELEASE / folder).is_dir()]
+    # Until it restarts, an image that 0.3.0 started needs its symlinks to the storage.
+    shared = SHARED_FILE.read_text().split() if is_running and SHARED_FILE.exists() else None
+    # The application and its workers start at the same time.
+    lock = os.open(IMAGE / "config.json", os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_EX)
     os.umask(0o022)
-    environment.setdefault("HOME", enter_image(config.get("User", ""), mounts).home)
+    user, server_root = enter_image(config, list_mounts(folders))
+    environment.setdefault("HOME", user.home)
     link(Path("/bin/sh"), BUSYBOX)
     for name in ROTATED_FILES:
         link(Path("/etc", name), f"{SERVER_ETC}/{name}")
     for folder in ["/tmp", config.get("WorkingDir") or "/"]:
         os.makedirs(folder, exist_ok=True)
-    if action in ("run", "serve"):
-        link_shared_folders(shared)
+    if shared is not None:
+        restore_linked_folders()
+        mount_volumes(list(config.get("Volumes") or {}), [*folders, *shared, "dev", "sys"])
+        mount_shared_folders(shared, server_root)
+    os.close(lock)
     os.chdir(config.get("WorkingDir") or "/")
-    drop_privileges()
+    # A process would stay in the empty folder after the storage has returned.
+    if any(Path("/", folder) == Path(config.get("WorkingDir") or "/") for folder in shared or []) and is_read_only("."):
+        fail("The image's WORKDIR is a shared folder, and the storage is not available. Run: ha-cluster verify")
+    if is_running:
+        start_supervised(stop_signal)
+    else:
+        drop_privileges()
 
     if action == "export":
         create_missing_folder(arguments[0])

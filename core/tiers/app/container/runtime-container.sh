@@ -11,6 +11,7 @@ CONTAINER_OWN_COMMAND='@CONTAINER_OWN_COMMAND@'
 container_load_helpers() {
     . "$HERE/unpack-image.sh"
     . "$HERE/pull-image.sh"
+    . "$HERE/renew-image.sh"
 }
 
 container_packages() { printf '%s\n' busybox-static ca-certificates python3 skopeo umoci; }
@@ -22,15 +23,23 @@ container_validate_config() { :; }
 container_prepare_startup() { update_running_unit app-ports.service; }
 
 container_prepare_release() {
-    local release folder exported
+    local release image folder exported
     release=$(readlink -e "$1") || return 0
     [ "${release##*/}" != "${SAMPLE_RELEASE##*/}" ] || return 0
     container_load_helpers
     discard_release_build
     install -d -m 0700 "$BUILD_DIR"
+    image=$IMAGES_DIR/${release##*/}
     # Without the record, the unpacked image is left from an earlier release of the same name.
     has_release_record "$release" $CONTAINER_EXPORTS_FILE || rm -rf "${IMAGES_DIR:?}/${release##*/}"
-    [ -d "$IMAGES_DIR/${release##*/}" ] || unpack_release_image "$release"
+    [ -d "$image" ] || unpack_release_image "$release" "$image"
+    if [ -e "$image/shared" ]; then
+        record_image_shared_folders "$image"
+    elif [ "$image" != "$(locate_linked_image)" ]; then
+        # 0.3.0 did not record its variables.
+        : >"$image/variables"
+        adopt_image_links "$image"
+    fi
     has_release_record "$release" $CONTAINER_EXPORTS_FILE || write_release_record "$release" $CONTAINER_EXPORTS_FILE 0600 ''
     container_check_image "$release"
     exported=$(read_release_record "$release" $CONTAINER_EXPORTS_FILE)
@@ -42,6 +51,16 @@ container_prepare_release() {
         write_release_record "$release" $CONTAINER_EXPORTS_FILE 0600 "$exported"
     done
 }
+
+container_before_drain() {
+    is_app_image "$CURRENT_LINK" || return 0
+    container_load_helpers
+    discard_release_build
+    install -d -m 0700 "$BUILD_DIR"
+    prepare_image_renewal
+}
+
+container_after_drain() { ! is_app_image "$CURRENT_LINK" || finish_image_renewal; }
 
 # is_folder_exported FOLDER "FOLDER…"
 is_folder_exported() {
@@ -65,11 +84,4 @@ container_prune_releases() {
 container_resolve_image() {
     container_load_helpers
     resolve_image_digest "$1"
-}
-
-container_startup_errors() {
-    local port
-    port=$(as_app_user timeout 5 head -c 5 /run/app-workers/port 2>/dev/null | tr -cd 0-9)
-    [ -z "$port" ] || [ -n "$(ss -Hltn "sport = :$port or sport = :$(setting "$APP_ENV" LISTEN_PORT)")" ] ||
-        echo "Nothing listens on port $port. If the image uses another port, EXPOSE it, or set PORT in the group's \`environment\`."
 }

@@ -33,8 +33,6 @@ def main() -> None:
         platforms.append(f"{image['os']}/{image['architecture']}")
         if platforms[-1] != f"linux/{ARCHITECTURE}":
             continue
-        if any(layer["mediaType"].endswith("zstd") for layer in manifest["layers"]):
-            sys.exit("its layers are compressed with zstd. Build it with gzip compression, which is the default.")
         print(re.sub(r"[^\w-]", "", entry["annotations"]["org.opencontainers.image.ref.name"]))
         print(json.dumps(image.get("config") or {}))
         print("\n".join(map(name_blob, [entry, manifest["config"], *manifest["layers"]])))

@@ -4,6 +4,8 @@
 # A release holds an OCI layout, whose blobs are hard links into LAYER_STORE. Each server unpacks it to IMAGES_DIR/NAME:
 #   config.json  the image's entry point, environment and so on
 #   root/        its files. They belong to the application, so root never opens them
+#   shared       the group's shared folders, which run-in-image.py mounts
+#   variables    a hash of the variables with which the entry point has run in root/; see renew-image.sh
 set -eu
 
 IMAGE_LAYOUT='@IMAGE_LAYOUT@'
@@ -13,7 +15,17 @@ MAX_IMAGE_GIB=10
 
 require_room_for_image() { RETRY_COMMAND='the deployment' "$HERE/release-room.sh" .new 0 "$1" "$APP_ROOT/none"; }
 
-# unpack_release_image RELEASE_DIR
+hash_image_variables() { unit_property app EnvironmentFiles | cut -d ' ' -f 1 | xargs -r grep -hs '' | sha256sum; }
+
+record_image_variables() { hash_image_variables | install -m 0600 /dev/stdin "$1/variables"; }
+
+record_image_shared_folders() {
+    { cat "$SHARED_FOLDERS_FILE" 2>/dev/null || :; } | install -m 0644 /dev/stdin "$1/shared.new"
+    sync "$1/shared.new"
+    mv "$1/shared.new" "$1/shared"
+}
+
+# unpack_release_image RELEASE_DIR IMAGE_DIR
 unpack_release_image() {
     local layout="$1/$IMAGE_LAYOUT" name="${1##*/}" staging="$BUILD_DIR/release" started
     started=$(uptime_centiseconds)
@@ -31,14 +43,16 @@ unpack_release_image() {
     systemd-run -q --wait --collect --pipe --unit app-build -p User=www-data -p Group="$APP_HELPER_GROUP" \
         -p CPUWeight=20 -p OOMScoreAdjust=500 -p RuntimeMaxSec=600 -p NoNewPrivileges=yes -p RestrictAddressFamilies=AF_UNIX \
         -p ProtectSystem=strict -p BindPaths="$staging:$BUILD_HOME" -p ReadWritePaths="$BUILD_HOME" \
-        sh -c "umoci raw unpack --rootless --image $layout:$(head -n 1 "$INCOMING/image") $BUILD_HOME/root && chmod -R u+rwX,ug-s $BUILD_HOME/root" \
+        sh -c "$HERE/unpack-layers.py $layout $(head -n 1 "$INCOMING/image") $BUILD_HOME/root && chmod -R u+rwX,ug-s $BUILD_HOME/root" \
         </dev/null >"$INCOMING/why" 2>&1 || fail "cannot unpack the image of $name:
 $(summarize_app_output <"$INCOMING/why")"
     # No process of that service is left, and the application has never had access to this folder.
     chown root:root "$staging"
     sed -n 2p "$INCOMING/image" | install -m 0644 /dev/stdin "$staging/config.json"
+    record_image_variables "$staging"
+    record_image_shared_folders "$staging"
     sync -f "$staging"
-    mv -T "$staging" "$IMAGES_DIR/$name"
+    mv -T "$staging" "$2"
     log "release: unpacked the image of $name ($(seconds_since "$started") s)"
 }
 

@@ -1,6 +1,7 @@
 import type { Plan, PlannedAppServer } from "../../../plan/plan.ts";
 import type { Deployed } from "../../../state/deployed.ts";
 import { MIGRATION_COMMAND_PATH, TARGET_RELEASE_FILE } from "../release.ts";
+import { APP_DATABASE_NAME } from "../../database/users/users.ts";
 import type { MatchedServers, PlannedAndDeployedServer } from "../../../diff/matched.ts";
 
 /**
@@ -60,11 +61,12 @@ export function sortAppServersForRollout(
 }
 
 /**
- * Returns the key of the server's chain: the application servers whose rollout stops when one of them fails. Groups
- * with the same release form one chain, because one group may run the migration for all of them.
+ * Returns the key of the server's chain: the application servers that are updated one at a time, and whose rollout
+ * stops when one of them fails. Groups with the same release and database form one chain, because one group may run the
+ * migration for all of them.
  */
-export function releaseChainOf({ release, group }: PlannedAppServer): string {
-  return release ?? `groups/${group}`;
+export function releaseChainOf({ release, group, database = APP_DATABASE_NAME }: PlannedAppServer): string {
+  return release === undefined ? `groups/${group}` : `${release} ${database}`;
 }
 
 /** Whether this run deploys a release, and the stack has another application group that can proceed if it fails. */

@@ -47,6 +47,7 @@ WorkingDirectory=${CURRENT_RELEASE_SYMLINK}
 ExecStart=${SERVER_SCRIPTS_DIR}/start-proxy.sh ${PROXIED_APP_ENDPOINT.port}
 # If the application crashes, HAProxy closes the port at once, but still answers the open requests with 502.
 KillMode=mixed
+ExecStopPost=-${SERVER_SCRIPTS_DIR}/wait-for-processes.sh TERM
 KillSignal=SIGUSR1
 SuccessExitStatus=SIGUSR1
 TimeoutStopSec=5

@@ -1,7 +1,7 @@
 import { PRIVATE_FILE_PATTERN } from "../privateFiles.ts";
 import { CURRENT_RELEASE_SYMLINK, KEEP_ALIVE_SECONDS } from "../runtime.ts";
 import { getAppRuntime } from "../runtimes.ts";
-import { listStaticFolders, servesStaticFiles } from "../staticFiles.ts";
+import { listSharedStaticFolders, listStaticFolders, servesStaticFiles } from "../staticFiles.ts";
 import { APPLE_ASSOCIATION_PATH, renderContentTypes } from "./contentTypes.ts";
 import { PROXY_ERROR_HEADER, PROXY_RUNTIME_FOLDER, type ProxySettings, UPLOAD_SPOOL_FOLDER } from "./proxySettings.ts";
 
@@ -11,6 +11,8 @@ const MIN_HEADER_BUFFER_BYTES = 32_768;
 const FORWARD = "proxy_pass http://haproxy;";
 
 const ACCEL_PREFIX = "/.accel-redirect";
+
+const STORAGE_FOLDER = "/srv/app_shared";
 
 const BASIC_TYPES = "    include /etc/nginx/mime.types;\n    types { text/javascript mjs; }\n";
 const FILE_TYPES = `${renderContentTypes("    ")}    # A page declares its own encoding.
@@ -48,9 +50,8 @@ ${renderSymlinkRule(node, "on")}${renderLocations(node)}    }
 
 /** Renders the nginx for shared files. It is a separate instance, because a blocked open() stops a whole worker. */
 export function renderSharedNginx(node: ProxySettings): string {
-  const probes = (node.shared ?? []).map(
-    (folder) => `        if (-e ${CURRENT_RELEASE_SYMLINK}/${folder}/.ha-cluster-probe) { }\n`,
-  );
+  const root = getAppRuntime(node).runsImages ? STORAGE_FOLDER : CURRENT_RELEASE_SYMLINK;
+  const probes = (node.shared ?? []).map((folder) => `        if (-e ${root}/${folder}/.ha-cluster-probe) { }\n`);
   return `${renderCommonSettings("nginx-shared", "4", node)}
     server {
         listen unix:${PROXY_RUNTIME_FOLDER}/shared.sock backlog=4096;
@@ -71,12 +72,23 @@ function renderSymlinkRule(node: ProxySettings, rule: "on" | "if_not_owner"): st
   return getAppRuntime(node).runsImages ? `        disable_symlinks ${rule};\n` : "";
 }
 
+/** An image may need a mount point where other releases have a symlink to the storage. */
+function listServedFolders(node: ProxySettings): { prefix: string; folder: string }[] {
+  const statics = listStaticFolders(node);
+  if (!getAppRuntime(node).runsImages) return statics;
+  const shared = listSharedStaticFolders(node).map(({ prefix, folder }) => ({
+    prefix,
+    folder: `${STORAGE_FOLDER}/${folder}`,
+  }));
+  return [...statics, ...shared].sort((a, b) => a.prefix.length - b.prefix.length);
+}
+
 function renderLocations(node: ProxySettings): string {
   const locations = new Map([["/", FORWARD]]);
   const renderAlias = (path: string): string =>
     `alias ${path}; charset $file_charset; if (!-f $request_filename) { charset off; ${FORWARD} }`;
   // The folders are sorted, so the one with the longest prefix is the last to set the association's location.
-  for (const { prefix, folder } of listStaticFolders(node)) {
+  for (const { prefix, folder } of listServedFolders(node)) {
     locations.set(prefix, renderAlias(folder));
     if (APPLE_ASSOCIATION_PATH.startsWith(prefix))
       locations.set(
@@ -95,8 +107,8 @@ ${[...locations].map(([prefix, body]) => `        location ${prefix} { ${body} }
  */
 function renderAccelRedirect(node: ProxySettings): string {
   const folders = new Map([
-    ...listStaticFolders(node).map(({ prefix, folder }) => [prefix, folder] as const),
-    ...["/srv/app/", "/srv/app_shared/"].map((folder) => [folder, folder] as const),
+    ...listServedFolders(node).map(({ prefix, folder }) => [prefix, folder] as const),
+    ...["/srv/app/", `${STORAGE_FOLDER}/`].map((folder) => [folder, folder] as const),
   ]);
   const locations = [...folders].map(
     ([prefix, folder]) =>

@@ -50,6 +50,15 @@ WantedBy=multi-user.target
 `;
 }
 
+/** Keeps the runtime's name and its number of workers out of the log of a `command`, to which neither applies. */
+export function renderAppDescriptionFiles({ command }: PlannedAppServer): ConfigFile[] {
+  const dropIn = file(
+    "/etc/systemd/system/app.service.d/description.conf",
+    "[Unit]\nDescription=Application\n\n[Service]\nEnvironment=HA_HAS_OWN_WORKERS=1\n",
+  );
+  return command === undefined ? [] : [dropIn];
+}
+
 /**
  * The application's out-of-memory policy. It is a separate drop-in, because systemd applies it to a running service
  * without a restart. If the kernel kills one process for lack of memory, its parent replaces it. By default, systemd

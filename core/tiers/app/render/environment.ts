@@ -1,5 +1,5 @@
 import type { PlannedAppServer } from "../../../plan/plan.ts";
-import type { AppServer } from "../../../plan/servers.ts";
+import type { AppServer, VariableTemplate } from "../../../plan/servers.ts";
 import { type ConfigFile, file } from "../../../base/file.ts";
 import { TMPDIR_ON_DISK } from "../../../base/confinement.ts";
 import { renderRuntimeFiles } from "../runtimes.ts";
@@ -18,6 +18,8 @@ export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
  */
 export const URL_TEMPLATES_FILE = "/etc/ha-cluster/secrets/url-templates";
 const CONNECTION_URLS_FILE = "/etc/ha-cluster/secrets/connection-urls";
+/** The variables of {@link ENVIRONMENT_FILE} that have references, as expand-variables.pl completes them on the server. */
+const EXPANDED_ENVIRONMENT_FILE = "/etc/ha-cluster/secrets/expanded-environment";
 
 /**
  * The customer's environment variables, and the drop-ins that load them into every unit of the application. Empty if
@@ -26,9 +28,11 @@ const CONNECTION_URLS_FILE = "/etc/ha-cluster/secrets/connection-urls";
 export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
   // The customer's variables are listed first, and override a data store's variables of the same name.
   const environment = node.environment.filter((each, _, all) => each === all.find(([name]) => name === each[0]));
+  const text = renderEnvironmentVariables([...environment, ...(node.variableTemplates ?? [])]);
   const files = [
-    ...(environment.length > 0 ? [ENVIRONMENT_FILE] : []),
+    ...(text === "" ? [] : [ENVIRONMENT_FILE]),
     ...(node.hasSecrets ? [SECRET_ENVIRONMENT_FILE] : []),
+    ...(node.variableTemplates ? [EXPANDED_ENVIRONMENT_FILE] : []),
   ];
   const lines = files.map((path) => `EnvironmentFile=${path}\n`);
   // Load the URLs first, so that `environment` and `secrets` override them. The "Generated from" line is required:
@@ -42,7 +46,7 @@ export function renderEnvironmentFiles(node: PlannedAppServer): ConfigFile[] {
   const dropIn = `[Service]\n${lines.join("")}`;
   return [
     ...listAppUnitPaths(node).map((unit) => file(`${unit}.d/environment.conf`, dropIn)),
-    ...(environment.length > 0 ? [file(ENVIRONMENT_FILE, renderEnvironmentVariables(environment))] : []),
+    ...(text === "" ? [] : [file(ENVIRONMENT_FILE, text)]),
   ];
 }
 
@@ -65,7 +69,11 @@ export function listAppUnitPaths(node: AppServer): string[] {
   return ["/etc/systemd/system/app.service", ...paths.filter((path) => path.endsWith(".service"))];
 }
 
-/** Quotes the variables for `EnvironmentFile=`, see systemd.exec(5). */
-export function renderEnvironmentVariables(variables: readonly (readonly [name: string, value: string])[]): string {
-  return variables.map(([name, value]) => `${name}="${value.replaceAll(/["\\`$]/g, "\\$&")}"\n`).join("");
+/** Quotes the variables for `EnvironmentFile=`, see systemd.exec(5). Only a reference has an unescaped dollar sign. */
+export function renderEnvironmentVariables(
+  variables: readonly (readonly [name: string, value: string | VariableTemplate])[],
+): string {
+  const quote = (part: VariableTemplate[number]): string =>
+    typeof part === "string" ? part.replaceAll(/["\\`$]/g, "\\$&") : `\${${part.variable}}`;
+  return variables.map(([name, value]) => `${name}="${[value].flat().map(quote).join("")}"\n`).join("");
 }

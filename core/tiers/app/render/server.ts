@@ -25,6 +25,7 @@ import { REGISTRY_PASSWORD_VARIABLE, renderRegistryPasswordFile } from "../conta
 import { isTlsLevelAtLeast } from "../../database/tls.ts";
 import {
   APP_OOM_POLICY_FILE,
+  renderAppDescriptionFiles,
   renderAppEnvironment,
   renderAppUnit,
   renderAppPeerAddresses,
@@ -52,6 +53,7 @@ export function renderAppServerFiles(plan: Plan, node: PlannedAppServer, samples
     ...((!node.host && plan.database && getDatabaseEngine(plan.database).renderClientFiles?.(plan.database)) || []),
     file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
     APP_OOM_POLICY_FILE,
+    ...renderAppDescriptionFiles(node),
     ...renderRuntimeFiles(node),
     file("/etc/ha-cluster/app.env", renderAppEnvironment(node, plan.database)),
     ...renderWorkerUnits(node),

@@ -114,7 +114,7 @@ export const appServersSchema = mapOf(
     }),
     release: text("the path of a folder or an archive with the application", "./shop").optional().register(docs, {
       description:
-        "The folder or archive that `pulumi up` deploys, relative to the stack file, or a [container image](containers.md)",
+        "The folder or archive that `pulumi up` deploys, relative to the stack file, or a [container image](containers.md) or the folder of its Dockerfile",
       default: "none: the servers run a sample application until you deploy manually",
       limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip`, `.war` or `.jar`",
       effect:
@@ -153,7 +153,7 @@ export const appServersSchema = mapOf(
       .optional()
       .register(docs, {
         description:
-          "An environment variable of the application. It overrides a [provided variable](deploy.md#environment-variables) of the same name",
+          "An environment variable of the application. It overrides a [provided variable](deploy.md#environment-variables) of the same name. `${NAME}` [refers to](deploy.md#refer-to-other-variables) a provided variable or a secret",
         limits: "one line; not `LISTEN_ADDRESS`, `LISTEN_PORT` or `RELEASE`",
         effect: VARIABLE_EFFECT,
       }),

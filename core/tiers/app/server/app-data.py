@@ -5,6 +5,7 @@
     app-data.py lend RELEASE RUNNING   links to the running release's data from RELEASE, until it moves
     app-data.py move RELEASE FROM…     moves the data into RELEASE. The first of FROM is the one that served last
     app-data.py keep RELEASE           moves the data that is left in RELEASE to KEPT, so that it can be deleted
+    app-data.py renew RELEASE          links its image's volumes into FRESH_IMAGE, and the other data into KEPT
     app-data.py reset RELEASE          deletes a peer's data from a copy of its release
     app-data.py list [RELEASE…]        prints a few data files of these releases, or else of the whole server
     app-data.py unshared RELEASE       prints the folders of an image that must be `shared` or `disposable`
@@ -17,7 +18,9 @@ import filecmp
 import json
 import os
 import re
+import shutil
 import stat
+import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, count, islice
@@ -26,6 +29,7 @@ from urllib.parse import quote, unquote
 
 APP_ROOT = Path("/srv/app")
 KEPT = APP_ROOT / "kept"
+FRESH_IMAGE = APP_ROOT / "images/.fresh/root"  # see renew-image.sh
 APP_ROOT_IN_IMAGE = Path("/.ha-cluster/app")  # see run-in-image.py
 SHIPPED_FILE = ".ha-cluster-shipped"  # in a release: "SIGNATURE PATH" for what it brought into its writable folders
 
@@ -183,10 +187,13 @@ class Release:
 
         return chain.from_iterable(visit(root, "", None) for root in [self.folder, self.image] if root)
 
-    def set_aside(self, path: str, location: Path) -> None:
+    def find_place_aside(self, path: str) -> Path:
         suffixes = chain([""], (f".{number}" for number in count(2)))
         targets = (KEPT / f"{self.folder.name}{suffix}" / path for suffix in suffixes)
-        rename(location, next(each for each in targets if not os.path.lexists(each)))
+        return next(each for each in targets if not os.path.lexists(each))
+
+    def set_aside(self, path: str, location: Path) -> None:
+        rename(location, self.find_place_aside(path))
 
 
 def walk(path: str, location: Path, is_wanted: Callable[[Path], bool]) -> Iterator[tuple[str, Path]]:
@@ -305,6 +312,27 @@ def keep(release: Release) -> None:
         print(f"warning: the application left files in {release.folder.name}. They are now in {KEPT} ({kept} in all)")
 
 
+def renew(release: Release) -> None:
+    """Uses hard links, so that the used image stays complete until the fresh one replaces it."""
+    assert release.image
+    volumes: list[str] = []
+    for volume in sorted(release.volumes):
+        old, new = release.image / volume, FRESH_IMAGE / volume
+        if is_folder(old) and new.resolve() == new and not is_inside(volume, volumes):
+            new.mkdir(parents=True, exist_ok=True)
+            shutil.rmtree(new)
+            subprocess.run(["cp", "--archive", "--link", "--no-target-directory", old, new], check=True)
+            volumes.append(volume)
+    written = [(path, each) for path, each in release.find_data() if each.is_relative_to(release.image)]
+    others = [(path, location) for path, location in written if not is_inside(path, volumes)]
+    for path, location in others:
+        place = release.find_place_aside(path)
+        place.parent.mkdir(parents=True, exist_ok=True)
+        place.hardlink_to(location)
+    if others:
+        print(f"app: the files that the image wrote outside its volumes are now in {KEPT} ({len(others)} in all)")
+
+
 def reset(release: Release) -> None:
     for folder in filter(release.is_recorded, WRITABLE):
         for path, location in walk(folder, release.folder / folder, lambda _: True) if release.locate(folder) else []:
@@ -337,6 +365,7 @@ ACTIONS: dict[str, Callable[..., None]] = {
     "lend": lend,
     "move": move,
     "keep": keep,
+    "renew": renew,
     "reset": reset,
     "list": list_data,
     "unshared": list_unshared,

@@ -17,9 +17,9 @@ run_app_data() {
     as_app_user env FOLDER_LISTS="$(grep -Hs . /etc/ha-cluster/*-folders)" "$HERE/app-data.py" "$@" </dev/null
 }
 
-is_image_release() { [ -d "$APP_ROOT/images/$(basename "$(readlink -e "$1")")" ]; }
+is_app_image() { [ -d "$APP_ROOT/images/$(basename "$(readlink -e "$1")")" ]; }
 
-has_data_folders() { [ -e "$WRITABLE_FOLDERS_FILE" ] || is_image_release "$1"; }
+has_data_folders() { [ -e "$WRITABLE_FOLDERS_FILE" ] || is_app_image "$1"; }
 
 # data_record_shipped_files RELEASE_DIR: call it before the release's folders become writable.
 data_record_shipped_files() {
@@ -62,8 +62,12 @@ data_stop_background_writers() {
     others=$(grep -vxF -e "$(readlink -e "$CURRENT_LINK")" "$DATA_RELEASES_FILE") || return 0
     # shellcheck disable=SC2086 # one word per release
     [ -n "$(run_app_data list $others)" ] || return 0
+    data_stop_workers_and_jobs
+}
+
+data_stop_workers_and_jobs() {
     systemctl stop 'app-worker-*' 'app-election-*'
-    wait_for "$DRAIN_SECONDS" are_jobs_finished || log "warning: a scheduled job is still running, and no longer sees the files in the writable folders"
+    wait_for "$DRAIN_SECONDS" are_jobs_finished || log "warning: a scheduled job is still running, and no longer sees the application's files"
 }
 
 # Moves the data into the linked release. The application must be stopped. An interrupted move can be repeated.
@@ -79,7 +83,7 @@ data_move_to_linked_release() {
 # data_keep_from_release RELEASE_DIR: call it before a release is deleted, and don't delete it if this fails.
 data_keep_from_release() {
     [ -d "$1" ] || return 0
-    is_image_release "$1" || [ -n "$(find "$1" -user www-data -type f -print -quit)" ] || return 0
+    is_app_image "$1" || [ -n "$(find "$1" -user www-data -type f -print -quit)" ] || return 0
     run_app_data keep "$1" && sync -f "$APP_ROOT"
 }
 

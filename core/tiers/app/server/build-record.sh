@@ -3,9 +3,10 @@
 set -eu
 
 BUILD_STATUS_FILE=.ha-cluster-built # in a release: the Debian version that it was built for, or "unfinished"
-BUILD_RECORD_FILE=.ha-cluster-build # in a release: "ID PLATFORM VARIABLES", which peers exchange; IDs sort by age
+BUILD_RECORD_FILE=.ha-cluster-build # in a release: "ID PLATFORM [NODE] VARIABLES", which peers exchange; IDs sort by age
 # shellcheck disable=SC2034 # for file-times.sh and give-release.sh
 FILE_TIME_RECORD=.ha-cluster-time # in a release: the time of its files, in seconds since 1970
+NODE_VERSION_FILE=.ha-cluster-node # in a release: its Node.js version, or "system" for Debian's; see install-node.sh
 LIBRARY_FOLDER=node_modules # often hundreds of MiB that rarely change, so peers copy it only when it differs
 LIBRARY_DIGEST_FILE=.ha-cluster-libraries # in a release: the checksum of that folder after the build, or empty
 
@@ -24,12 +25,13 @@ read_build_platform() { (. /etc/os-release && echo "$VERSION_ID/$(dpkg --print-a
 hash_build_variables() { cat "$APP_CUSTOM_ENV" "$APP_CUSTOM_SECRET_ENV" 2>/dev/null | sha256sum | cut -c 1-16; }
 
 record_finished_build() {
-    local platform digest=''
+    local platform node digest=''
     [ ! -d "$1/$LIBRARY_FOLDER" ] || digest=$(tar -c -C "$1" --sort=name --mtime=@0 $LIBRARY_FOLDER | sha256sum | cut -c 1-64)
     write_release_record "$1" $LIBRARY_DIGEST_FILE 0600 "$digest"
     platform=$(read_build_platform)
     write_release_record "$1" $BUILD_STATUS_FILE 0644 "${platform%/*}"
-    write_release_record "$1" $BUILD_RECORD_FILE 0600 "$(date +%s.%N) $platform $(hash_build_variables)"
+    node=$(read_release_record "$1" $NODE_VERSION_FILE | grep -m 1 -xE 'v[0-9.]+') || :
+    write_release_record "$1" $BUILD_RECORD_FILE 0600 "$(date +%s.%N) $platform${node:+ $node} $(hash_build_variables)"
 }
 
 record_unfinished_build() { write_release_record "$1" $BUILD_STATUS_FILE 0644 unfinished; }
@@ -46,6 +48,9 @@ read_build_record() {
 
 # is_build_for_this_platform RECORD
 is_build_for_this_platform() { case $1 in *" $(read_build_platform) "*) ;; *) return 1 ;; esac }
+
+# print_build_node_version RECORD
+print_build_node_version() { echo "$1" | cut -d ' ' -f 3 | grep -xE 'v[0-9.]+' || echo system; }
 
 # is_build_stale RECORD: whether the group's `environment` or `secrets` have changed since that build.
 is_build_stale() { case ${1##* } in '' | unknown | "$(hash_build_variables)") return 1 ;; esac }

@@ -10,11 +10,13 @@ INSTALL_HOME_DIR=$BUILD_DIR/install-home # apart from the home folder of `build`
 # run_build_steps PATH COPY: builds the release in the folder COPY. $BUILD_SCRIPT has two lines for `dependencies`, and
 # one for `build`. Its text is part of a release's name, so it must not change.
 run_build_steps() {
-    local work="$BUILD_DIR/step" path="$1" copy="$2"
+    local work="$BUILD_DIR/step" path="$1" copy="$2" secrets
     mkdir "$work"
     if head -n 1 "$BUILD_SCRIPT" | grep -q '^\. '; then
         { echo IS_INSTALLING=yes && head -n 2 "$BUILD_SCRIPT"; } >"$work/dependencies"
-        (cd "$copy" && "$HERE/select-installer-secrets.pl" "$APP_CUSTOM_SECRET_ENV" "$(awk 'NR == 2 { print $2 }' "$BUILD_SCRIPT" | tr -d "'")") >"$work/secrets"
+        for secrets in "$APP_CUSTOM_SECRET_ENV" "$APP_EXPANDED_ENV"; do
+            (cd "$copy" && "$HERE/select-installer-secrets.pl" "$secrets" "$(awk 'NR == 2 { print $2 }' "$BUILD_SCRIPT" | tr -d "'")")
+        done >"$work/secrets"
         [ -d "$INSTALL_HOME_DIR" ] || install -d -o $INSTALL_USER "$INSTALL_HOME_DIR"
         chown -hR $INSTALL_USER "$copy"
         # The empty EnvironmentFile resets the list. /srv has other releases and the shared folders.

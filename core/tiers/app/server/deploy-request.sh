@@ -4,6 +4,7 @@
 # logs arguments.
 #
 #   settings                  prints the group's deployment settings as JSON
+#   architecture              prints the architecture for which to build images
 #   list                      prints the releases; see switch-release.sh
 #   rsync --server …          receives files; see deploy-upload.sh
 #   session                   locks this server and runs the steps of a rollout; see deploy-session.sh
@@ -64,6 +65,7 @@ case $request in '' | *[!A-Za-z0-9\ +/=:,._-]*) refuse_request ;; esac
 set -- $request
 case ${1-}/$# in
 settings/1) cat /etc/ha-cluster/deploy-settings ;;
+architecture/1) dpkg --print-architecture ;;
 list/1) exec "$HERE/switch-release.sh" --list ;;
 rsync/*) receive_upload "$request" ;;
 session/1) exec "$HERE/deploy-session.sh" "$deployer" ;;

@@ -27,6 +27,8 @@ if [ ! -e $folder ]; then
     defaults=$(sed -n 's/^Environment=//p' "$rejected/etc/systemd/system/app.service" | paste -s -d ' ')
     CONNECTION_URLS_FILE=$rejected/connection-urls
     [ ! -e $CONNECTION_URLS_TEMPLATE ] || render_connection_urls >"$CONNECTION_URLS_FILE"
+    APP_EXPANDED_ENV=$rejected/expanded-environment PROXIED_APP_ENV=$rejected$PROXIED_APP_ENV
+    (umask 077 && render_connection_aliases >"$APP_EXPANDED_ENV")
 elif [ -e "$DEPLOY_KEYS_FILE" ] && [ "$(readlink $folder)" = "$SAMPLE_RELEASE" ] && [ -s "$UPLOADED_RELEASES_FILE" ]; then
     # With a deploy key, it returns to the placeholder instead.
     release=releases/$(tail -n 1 "$UPLOADED_RELEASES_FILE")

@@ -1,9 +1,12 @@
 #!/bin/sh
 # Installs a release's `dependencies`. /etc/ha-cluster/build sources this in the release's folder, and calls one of the
-# install_dependencies functions with the file and the URL of `packageIndex`, if any. That happens in both steps of
-# build-steps.sh; in the second, the functions only set the variables that `build` inherits.
+# install_dependencies functions with the file and the URLs of `packageIndex` and `nodeMirror`, if any. That happens in
+# both steps of build-steps.sh; in the second, the functions only set the variables that `build` inherits.
 # The group's `environment` and `secrets` override the variables that are set here.
 set -eu
+
+# shellcheck source=install-node.sh
+. /opt/ha-cluster/install-node.sh
 
 PNPM_VERSION=10.34.11
 YARN_CLASSIC_VERSION=1.22.22
@@ -31,8 +34,8 @@ warn_about_version() {
     warn_deployer "$1 asks for $2 $3, but the server has $4. Make the application work with that version, or choose another Debian release with the group's \`image\`."
 }
 
-# check_version_file FILE LANGUAGE INSTALLED SERIES: checks a file such as .nvmrc. SERIES is the part of the installed
-# version that must match.
+# check_version_file FILE LANGUAGE INSTALLED SERIES: checks a file such as .ruby-version. SERIES is the part of the
+# installed version that must match.
 check_version_file() {
     local wanted
     [ -f "$1" ] || return 0
@@ -93,14 +96,37 @@ install_with_pip() {
 
 # `uv sync` would download from the URLs in uv.lock, and ignore `packageIndex`. uv's own cache holds unpacked packages.
 install_with_uv() {
-    local tool="$HOME/tools/uv-$UV_VERSION" frozen=''
+    local tool="$HOME/tools/uv-$UV_VERSION" frozen='' pinned
     [ ! -e uv.lock ] || frozen=--frozen
     warn_about_lock_files "${frozen:+uv.lock and }pyproject.toml" poetry.lock pdm.lock Pipfile.lock
     create_virtual_environment
     [ -e "$tool/bin/uv" ] || pip install --quiet --upgrade --target "$tool" "uv==$UV_VERSION"
     export UV_PYTHON="$PWD/.venv/bin/python" UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy
-    "$tool/bin/uv" export $frozen --no-dev >/tmp/requirements.txt
-    "$tool/bin/uv" pip install --compile-bytecode --requirement /tmp/requirements.txt
+    [ -n "$frozen" ] || "$tool/bin/uv" lock
+    pinned=$(list_packages_with_own_index)
+    # A requirements file loses each package's index, and a pylock.toml keeps its URL.
+    # shellcheck disable=SC2046,SC2086 # one word per package
+    if [ -n "$pinned" ]; then
+        "$tool/bin/uv" export --frozen --no-dev --format pylock.toml $(printf -- '--only-emit-package=%s ' $pinned) >/tmp/pylock.toml
+        "$tool/bin/uv" pip install --compile-bytecode --preview-features pylock --requirement /tmp/pylock.toml
+    fi
+    # shellcheck disable=SC2086 # one word per package
+    "$tool/bin/uv" export --frozen --no-dev ${pinned:+$(printf -- '--no-emit-package=%s ' $pinned)} >/tmp/requirements.txt
+    "$tool/bin/uv" pip install --compile-bytecode --no-deps --requirement /tmp/requirements.txt
+}
+
+# Prints the packages in uv.lock that, on this platform, come from an index that `tool.uv.sources` names.
+list_packages_with_own_index() {
+    python -I -c 'import tomllib
+from pip._vendor.packaging.markers import Marker
+packages = tomllib.load(open("uv.lock", "rb"))["package"]
+declared = [package.get("metadata", {}) for package in packages]
+groups = [group for each in declared for group in (each.get("requires-dist", []), *each.get("requires-dev", {}).values())]
+indexes = {each["index"].rstrip("/") for group in groups for each in group if "index" in each}
+for package in packages:
+    markers = package.get("resolution-markers", [])
+    if package["source"].get("registry", "").rstrip("/") in indexes and (not markers or any(Marker(each).evaluate() for each in markers)):
+        print(package["name"])'
 }
 
 # Debian's modules stay importable.
@@ -142,22 +168,23 @@ install_dependencies_for_php() {
     case $2 in http:*) composer config --global secure-http false ;; esac
     [ -z "$2" ] || composer config --global repos.packagist composer "$2"
     is_installing || return 0
-    restore_dependencies vendor composer.lock composer.json patches || :
+    if ! restore_dependencies vendor composer.lock composer.json patches && [ -n "$2" ]; then
+        # shellcheck source=composer-mirror.sh
+        . /opt/ha-cluster/composer-mirror.sh
+        composer_lock_to_mirror "$2"
+    fi
     composer install --no-dev --no-interaction --no-progress --optimize-autoloader
     save_dependencies vendor
 }
 
 # Includes devDependencies, which hold the tools for builds and migrations, although NODE_ENV is production.
 install_dependencies_for_javascript() {
-    local version wanted manager lock file
+    local manager lock
     [ -z "$2" ] || export NPM_CONFIG_REGISTRY="${NPM_CONFIG_REGISTRY:-$2}"
+    # pnpm 11 and later ignore npm's variables.
+    [ -z "${NPM_CONFIG_REGISTRY-}" ] || export PNPM_CONFIG_REGISTRY="${PNPM_CONFIG_REGISTRY:-$NPM_CONFIG_REGISTRY}"
     export NPM_CONFIG_AUDIT=false NPM_CONFIG_FUND=false NPM_CONFIG_UPDATE_NOTIFIER=false
-    version=$(node -p process.versions.node)
-    for file in .nvmrc .node-version; do check_version_file $file Node.js "$version" "${version%%.*}"; done
-    # Only Debian's build of Node.js finds semver.
-    wanted=$(node -p 'const wanted = require("./package.json").engines?.node ?? "*";
-        require("semver").satisfies(process.version, wanted) ? "" : wanted' 2>/dev/null) || wanted=
-    [ -z "$wanted" ] || warn_about_version '"engines" in package.json' Node.js "$wanted" "$version"
+    use_release_node "${3-}"
     manager=$(node -p '/^(npm|pnpm|yarn)@[\w.-]+/.exec(require("./package.json").packageManager)?.[0] ?? ""')
     # `packageManager` decides between several lock files.
     case $manager in pnpm@*) set -- pnpm-lock.yaml ;; yarn@*) set -- yarn.lock ;; *) set -- ;; esac
@@ -175,7 +202,7 @@ install_dependencies_for_javascript() {
 
 install_with_npm() {
     is_installing || return 0
-    if restore_dependencies node_modules "$1" package.json .npmrc patches; then
+    if restore_dependencies node_modules "$1" package.json .npmrc patches "$NODE_VERSION_FILE"; then
         npm install --include=dev --no-save
         # Install scripts may read the application's files, as Prisma's does.
         npm rebuild
@@ -190,12 +217,12 @@ install_with_npm() {
 add_package_manager() {
     local tool="$HOME/tools/${1##*/}-$2"
     if [ ! -d "$tool" ]; then
-        npm install --global --prefix "$tool.new" "$1@$2"
+        # pnpm 12 links its binary in an install script.
+        NPM_CONFIG_ALLOW_SCRIPTS=$1 npm install --global --prefix "$tool.new" "$1@$2"
         mv "$tool.new" "$tool"
     fi
-    rm -rf .ha-cluster-tools node_modules
-    cp -a "$tool" .ha-cluster-tools
-    export PATH="$PWD/.ha-cluster-tools/bin:$PATH"
+    rm -rf node_modules
+    cp -a "$tool/." .ha-cluster-tools
 }
 
 install_with_pnpm() {
@@ -203,7 +230,7 @@ install_with_pnpm() {
     is_installing || return 0
     [ ! -e pnpm-lock.yaml ] || frozen=--frozen-lockfile
     add_package_manager pnpm "$1"
-    pnpm install $frozen --prod=false --store-dir "$HOME/pnpm"
+    pnpm install $frozen --no-prod --store-dir "$HOME/pnpm"
 }
 
 install_with_yarn() {

@@ -12,7 +12,7 @@ WRITABLE_FOLDERS_FILE=/etc/ha-cluster/writable-folders # one path per line, rela
 # build_release PATH: makes sure that a release that is not running has the group's build, by copying it from a peer or
 # else by building. If COPY_ONLY is set, another server has just built the release, and this one must not.
 build_release() {
-    local release="$APP_ROOT/$1" own chosen started
+    local release="$APP_ROOT/$1" own chosen started node_version
     [ -e $BUILD_SCRIPT ] || return 0
     started=$(uptime_centiseconds)
     own=$(read_build_record "$release")
@@ -34,23 +34,25 @@ build_release() {
     [ -z "${COPY_ONLY-}" ] || fail "cannot copy the build of $1, because no other server offers it:
 $(cat "$INCOMING/silent-peers")
 Ask the operator to run ha-cluster verify --repair, and to finish any interrupted pulumi up."
+    node_version=$(choose_release_node_version "$1" "$own")
     if [ -s "$INCOMING/silent-peers" ]; then
         log "warning: these servers did not answer, and may have another build of $1:$(cut -d : -f 1 "$INCOMING/silent-peers" | tr -s '\n ' ' ')"
     fi
     log "release: building $1"
-    run_release_build "$1" "$BUILD_DIR/release"
+    run_release_build "$1" "$BUILD_DIR/release" "$node_version"
     replace_release_folder "$release" "$BUILD_DIR/release"
     log "release: built $1 ($(seconds_since "$started") s)"
 }
 
-# run_release_build PATH COPY: builds the release's sources in the folder COPY, so a failed build leaves the release
-# intact. COPY is mounted at the release's path, because virtual environments and caches record absolute paths.
+# run_release_build PATH COPY NODE_VERSION: builds the release's sources in the folder COPY, so a failed build leaves the
+# release intact. COPY is mounted at the release's path, because virtual environments and caches record absolute paths.
 run_release_build() {
     local release="$APP_ROOT/$1" copy="$2" source="$BUILD_DIR/source.tar"
     prepare_build_home
     install -d -o www-data -g www-data "$copy"
     { pack_release_source "$release" >"$source" && (cd "$copy" && as_app_user tar -xp --warning=no-timestamp) <"$source"; } ||
         fail "cannot copy $1 for its build. Check that www-data can read all of its files, and that the disk is not full."
+    [ -z "$3" ] || echo "$3" | (cd "$copy" && as_app_user tee "$NODE_VERSION_FILE" >/dev/null)
     run_build_steps "$1" "$copy"
     detach_release_build "$copy"
     record_finished_build "$copy"
@@ -180,3 +182,6 @@ enter_release_folder() {
         fi
     done
 }
+
+# The official Node.js needs this library. It is not in $APP_PACKAGES_FILE, because changing that restarts the application.
+list_release_build_packages() { ! grep -qsx nodejs "$INCOMING/files$APP_PACKAGES_FILE" || echo libatomic1; }

@@ -9,6 +9,8 @@
 #   NAME_check_release   fails and prints the errors if the linked release does not load
 #   NAME_startup_errors  (optional) prints the cause of a failed start, if the last log lines do not show it
 #   NAME_prepare_release (optional) makes the release in the given folder ready to run, if it is not yet
+#   NAME_before_drain    (optional) prepares a restart, while the application still serves
+#   NAME_after_drain     (optional) continues it, and may stop the application
 #   NAME_prune_releases  (optional) deletes what belonged to pruned releases
 #   NAME_resolve_image   (optional) prints the digest of the given image reference
 set -eu
@@ -29,6 +31,7 @@ set -eu
 . "$HERE/jobs.sh"
 . "$HERE/shared-folders.sh"
 . "$HERE/app-health.sh"
+. "$HERE/app-listeners.sh"
 . "$HERE/page-check.sh"
 . "$HERE/assets.sh"
 . "$HERE/file-times.sh"
@@ -132,7 +135,7 @@ app_server_post_push() {
 app_server_apply_config() {
     local was_out_of_rotation is_healthy
     workers_stop_removed
-    update_connection_urls
+    update_connection_files
     reload_unit_files
     app_stop_removed_agent
     apply_network_config
@@ -233,7 +236,7 @@ app_server_unapplied_files() {
 
 app_is_healthy_and_current() {
     # shellcheck disable=SC2046 # one word per path
-    is_unit_running_and_enabled app && app_is_healthy && are_connection_urls_current &&
+    is_unit_running_and_enabled app && app_is_healthy && are_connection_files_current &&
         ! file_changed_while_running "$(running_process_start_time "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
 }
 
@@ -291,16 +294,18 @@ app_check_release() {
 $(summarize_app_output <"$INCOMING/loading")"
 }
 
-# Prints the application's last log lines, the output of its last crash, and the output of the runtime's optional
+# Prints the last log lines of the application's current run, the output of its last crash, and the output of the runtime's optional
 # startup_errors hook.
 app_failure_logs() {
-    recent_logs app
+    local run
+    run=$(unit_property app InvocationID)
+    recent_logs app ${run:+"_SYSTEMD_INVOCATION_ID=$run" + "INVOCATION_ID=$run"}
     [ ! -e "$STATIC_UNIT" ] || [ "$(unit_property app-static NRestarts)" = 0 ] || recent_logs app-static
     if [ "$(unit_property app NRestarts)" != 0 ]; then
         echo "The application keeps exiting. The output of its last failed run:"
         print_worker_or_app_crash app.service | summarize_app_output
-    elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ] && [ "${APP_CHECK_RESULT#[1-5]}" = "$APP_CHECK_RESULT" ]; then
-        echo "Check that the application listens on 0.0.0.0, on the port in \$PORT."
+    elif [ -n "$(app_entry_point command)$(app_entry_point jar)" ]; then
+        listeners_explain_failure
     fi
     app_run_optional_hook startup_errors
 }
@@ -313,9 +318,11 @@ app_run_in_release_dir() {
 # Drains a running application first, because a restart drops connections that were accepted but not yet read. New
 # connections stay blocked until the health check passes. A reload would expose clients to an unchecked release.
 app_restart() {
+    app_run_optional_hook before_drain
     data_stop_background_writers
     app_drain
     static_stop_server
+    app_run_optional_hook after_drain
     # shellcheck disable=SC2046 # one word per unit
     ! is_data_move_due || systemctl stop app $(unit_property app ConsistsOf)
     data_move_to_linked_release

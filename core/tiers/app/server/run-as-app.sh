@@ -8,6 +8,7 @@ CONNECTION_URLS_FILE=/etc/ha-cluster/secrets/connection-urls # see connection-ur
 # The optional `environment` and `secrets` from the stack file.
 APP_CUSTOM_ENV=/etc/ha-cluster/environment
 APP_CUSTOM_SECRET_ENV=/etc/ha-cluster/secrets/environment
+APP_EXPANDED_ENV=/etc/ha-cluster/secrets/expanded-environment # see connection-urls.sh
 APP_EXEC=$HERE/app-exec.sh
 
 # app_systemd_run FOLDER [OPTION…] "$APP_EXEC" COMMAND…: runs COMMAND in a transient unit, and waits for it. The options
@@ -20,7 +21,7 @@ app_systemd_run() {
     systemd-run -q --wait --collect -p User="${user:-www-data}" -p PrivateTmp=yes -p WorkingDirectory="$folder" \
         -p Environment="HOME=/var/tmp $(unit_property app Environment)" -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
         -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET_ENV -p EnvironmentFile=-$CONNECTION_URLS_FILE \
-        -p EnvironmentFile=-$APP_CUSTOM_ENV -p EnvironmentFile=-$APP_CUSTOM_SECRET_ENV "$@"
+        -p EnvironmentFile=-$APP_CUSTOM_ENV -p EnvironmentFile=-$APP_CUSTOM_SECRET_ENV -p EnvironmentFile=-$APP_EXPANDED_ENV "$@"
 }
 
 # run_release_script SCRIPT FOLDER [OPTION…]: runs the build or migration script in a release, for at most 10 minutes.

@@ -5,7 +5,7 @@ use strict;
 use warnings;
 
 my ($secrets, $dependency_file) = @ARGV;
-my $OWN_VARIABLE = qr/^((BUNDLE|COMPOSER|COREPACK|NPM|PIP|PNPM|UV|YARN)_|GIT_(CONFIG|SSH)|NODE_AUTH_TOKEN$|(ALL|HTTPS?|NO)_PROXY$)/i;
+my $OWN_VARIABLE = qr/^((BUNDLE|COMPOSER|COREPACK|NPM|PIP|PNPM|UV|YARN)_|GIT_(CONFIG|SSH)|NODE_AUTH_TOKEN$|NODEJS_ORG_MIRROR$|(ALL|HTTPS?|NO)_PROXY$)/i;
 
 sub read_file {
     my ($path) = @_;

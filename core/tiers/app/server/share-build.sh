@@ -10,6 +10,7 @@ SHARED_BUILDS_MARKER=/etc/ha-cluster/build-once # absent with `buildOnEachServer
 # makes the same choice. Writes the peers that did not answer to $INCOMING/silent-peers.
 choose_release_build() {
     : >"$INCOMING/silent-peers"
+    : >"$INCOMING/peer-builds"
     {
         print_usable_build idle "$(read_build_record "$APP_ROOT/$1")" local
         # The first server of a new group has nobody to ask.
@@ -20,17 +21,30 @@ choose_release_build() {
 list_peer_builds() {
     local peer running code record
     while read -r peer; do
+        [ -n "$peer" ] || continue
         code=0
         running=$(fetch_release "$peer" "POST /build/$1" 2>"$INCOMING/why") &&
             record=$(decode_release_download 2>"$INCOMING/why") || code=$?
         [ $code -ne 1 ] || echo "    $peer: $(head -n 1 "$INCOMING/why")" >>"$INCOMING/silent-peers"
         [ $code -eq 0 ] || continue
+        [ -z "$record" ] || echo "$([ "$running" = "$1" ] && echo active || echo idle) $record" >>"$INCOMING/peer-builds"
         if [ "$running" = "$1" ] && is_build_for_this_platform "$record"; then
             print_usable_build active "$record" "$peer"
             return
         fi
         print_usable_build idle "$record" "$peer"
     done <"$APP_PEERS_FILE"
+}
+
+# choose_release_node_version PATH OWN_RECORD: prints the Node.js version of the release's other builds, even of those
+# that this server cannot use, or nothing for its first build. Call it after choose_release_build.
+choose_release_node_version() {
+    local record
+    grep -q '^install_dependencies_for_javascript ' "$BUILD_SCRIPT" || return 0
+    [ -e $SHARED_BUILDS_MARKER ] || [ -e "$SAMPLE_ALLOWED_MARKER" ] || list_peer_builds "$1" >/dev/null
+    [ -z "$2" ] || echo "idle $2" >>"$INCOMING/peer-builds"
+    record=$(LC_ALL=C sort "$INCOMING/peer-builds" | sed -n '1s/^[^ ]* //p')
+    [ -z "$record" ] || print_build_node_version "$record"
 }
 
 # print_usable_build active|idle RECORD HOLDER

@@ -11,6 +11,7 @@ SHARED_MOUNT_POINT=/srv/app_shared
 SHARED_EXPORT_FILE=/etc/ha-cluster/nfs-export # EXPORT and FOLDER; exists only with storage.nfs
 SHARED_UNIT=srv-app_shared # the name of the mount unit, and of the timer that retries it
 SHARED_ORIGINALS=/srv/app/before-sharing # the folders that symlinks replaced, as RELEASE/PATH with % for each / in PATH
+SHARED_MARK=.ha-cluster-shared # the symlink's name inside a folder that an image uses as a mount point
 
 shared_packages() { [ ! -e "$INCOMING/files$SHARED_FOLDERS_FILE" ] || printf '%s\n' nfs-common rsync; }
 
@@ -65,7 +66,7 @@ list_shared_link_changes() {
     local linked folder
     [ -d "$1" ] && { [ -e $SHARED_FOLDERS_FILE ] || [ -d $SHARED_ORIGINALS ]; } || return 0
     linked=$(as_app_user find "$1/" -xdev -lname "$SHARED_MOUNT_POINT/*" ! -path '*[[:space:]]*' -printf '%P %l\n' 2>/dev/null |
-        awk -v root=$SHARED_MOUNT_POINT '$2 == root "/" $1 && $1 ~ /^[A-Za-z0-9_.@+\/-]+$/ { print $1 }')
+        sed "s|/$SHARED_MARK | |" | awk -v root=$SHARED_MOUNT_POINT '$2 == root "/" $1 && $1 ~ /^[A-Za-z0-9_.@+\/-]+$/ { print $1 }')
     for folder in $linked; do grep -qsxF -e "$folder" $SHARED_FOLDERS_FILE || echo "unshare $folder"; done
     grep -svxF -e "$linked" $SHARED_FOLDERS_FILE | sed 's/^/share /'
 }
@@ -117,7 +118,7 @@ share_folder() {
 
 # unshare_folder RELEASE_DIR FOLDER ORIGINAL: replaces the symlink with the original folder. Runs in FOLDER's parent.
 unshare_folder() {
-    rm "./${2##*/}"
+    rm -r "./${2##*/}"
     ! file_exists "$3" || mv -T "$3" "./${2##*/}"
     log "shared: $2 is no longer shared; its files stay on the storage"
 }

@@ -61,7 +61,8 @@ shift
 echo $HA_WORKERS >/run/app-workers/total
 echo $for_requests >/run/app-workers/for-requests
 echo "$lowest_share $highest_share" >/run/app-workers/share-range
-echo "Starting $HA_WORKERS workers, for $for_requests concurrent requests and the health checks"
+[ -n "${HA_HAS_OWN_WORKERS-}" ] || echo "Starting $HA_WORKERS workers, for $for_requests concurrent requests and the health checks"
+unset HA_HAS_OWN_WORKERS
 
 [ -z "${HA_SET_WEB_CONCURRENCY-}" ] || export WEB_CONCURRENCY="${WEB_CONCURRENCY:-$HA_PROCESSES}"
 export HA_PROCESSES HA_THREADS HA_WORKERS

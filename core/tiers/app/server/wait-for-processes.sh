@@ -1,5 +1,6 @@
 #!/bin/sh
-# Waits until this script is the only process of its systemd service. Run as ExecStopPost=; see gracefulStop.ts.
+# wait-for-processes.sh [SIGNAL]: sends SIGNAL to the other processes of this systemd service, and waits until they have
+# exited. Run as ExecStopPost=, after which systemd kills what is left; see gracefulStop.ts.
 set -eu
 export PATH=/usr/bin:/bin
 
@@ -11,4 +12,7 @@ has_other_processes() {
     return 1
 }
 
+if [ $# -gt 0 ]; then
+    while read -r pid; do [ "$pid" = $$ ] || kill -s "$1" "$pid" 2>/dev/null || :; done <"/sys/fs/cgroup/$group/cgroup.procs"
+fi
 while has_other_processes; do sleep 0.1; done

@@ -166,6 +166,8 @@ export interface Backend {
   retries?: number;
   /** A server is marked down after this many consecutive failed connections, without waiting for a health check. */
   errorLimit?: number;
+  /** Set if `ha-cluster maintenance` can switch the service. */
+  hasMaintenanceSwitch?: true;
   /** Set if a server that does worse than its peers is ejected; see outliers.pl. */
   outliers?: {
     /** The group's first service, which outlasts renaming it. A group's backends share their evidence and ejections. */

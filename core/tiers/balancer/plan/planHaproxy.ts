@@ -381,6 +381,7 @@ function planServiceBackend(
     ...(service.kind === "http" && {
       headers: planClientHeaders(service, release, accessLogDays > 0),
       ...planConnectionReuse(service, apps, release),
+      ...(release.supportsBackendOptions && { hasMaintenanceSwitch: true }),
       ...(service.https && { httpsPort: service.https.port }),
     }),
     ...(sessionCookie && { sessionCookie }),

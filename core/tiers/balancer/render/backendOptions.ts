@@ -5,11 +5,13 @@ import { stripTrailingSlashes } from "../checks/routing.ts";
 import { sortedEntries } from "../../../config/schema/draft.ts";
 import type { BackendOptions } from "../schema/haproxy.ts";
 import type { Secrets } from "../../../config/spec.ts";
+import { MAINTENANCE_ACTION } from "../maintenance.ts";
 import type { Backend, HaproxyPlan } from "../plan/haproxy.ts";
 import { POOL_PURGE_DELAY_MS } from "../plan/timers.ts";
 import { PROXY_ERROR_HEADER, PROXY_ERROR_REASONS, SKIP_QUEUE_HEADER } from "../../app/proxy/proxySettings.ts";
 import type { HaproxyAclBuilder } from "./acls.ts";
 import { HOST_HEADER_EXPRESSION, quoteLogFormat, renderLines } from "./haproxySyntax.ts";
+import { listMaintenanceAclFiles, renderMaintenanceCondition } from "./maintenance.ts";
 import { renderPathCondition } from "./pathNormalization.ts";
 
 /* Renders the optional keys of a service into its haproxy backend, and the files that those lines refer to. */
@@ -32,14 +34,15 @@ const statsUsersPath = (back: Backend): string => credentialsPath(`services.${ba
 
 const isBehindProxy = ({ headers }: Backend): boolean => Boolean(headers?.trustedProxies.length);
 
-/** Renders the error pages and CA certificates of all backends. */
+/** Renders the error pages, CA certificates and lists that the backends refer to. */
 export function renderBackendFiles({ backends }: HaproxyPlan): ConfigFile[] {
-  return backends.flatMap((back) => [
+  const own = backends.flatMap((back) => [
     ...sortedEntries(back.options?.errorPages).map(([status, html]) =>
       file(errorPagePath(back, status), `${html.replaceAll("\r", "").trimEnd()}\n`),
     ),
     ...(back.options?.serverTls?.ca === undefined ? [] : [file(serverCaPath(back), back.options.serverTls.ca)]),
   ]);
+  return [...own, ...listMaintenanceAclFiles({ backends })];
 }
 
 /**
@@ -130,6 +133,7 @@ export function renderAccessRules(back: Backend, acls: HaproxyAclBuilder, scope?
   const refuse = `${rule} ${back.mode === "http" ? "deny" : "reject"}`;
   const when = scope ? `if ${scope}` : "if";
   const unlessFrom = (networks: readonly string[]): string => renderUnless(acls.anyOf(client, networks), scope);
+  const exempt = [...PROBE_ADDRESSES, ...maintenanceAllow];
   const tracked = back.rateLimitExempt?.length ? unlessFrom(back.rateLimitExempt) : scope && when;
   return renderLines(
     deny.length > 0 && `${refuse} ${when} ${acls.anyOf(client, deny)}`,
@@ -138,7 +142,9 @@ export function renderAccessRules(back: Backend, acls: HaproxyAclBuilder, scope?
       `${rule} track-sc2 ${client},ipmask(32,64),concat(/rate) table ${back.name}${tracked ? ` ${tracked}` : ""}`,
     rateLimit &&
       `${refuse}${back.mode === "http" ? " deny_status 429" : ""} ${when} { sc2_conn_rate(${back.name}) gt ${rateLimit.requests} }`,
-    maintenance && `${refuse} deny_status 503 ${unlessFrom([...PROBE_ADDRESSES, ...maintenanceAllow])}`,
+    maintenance && `${MAINTENANCE_ACTION} ${unlessFrom(exempt)}`,
+    back.hasMaintenanceSwitch &&
+      `${MAINTENANCE_ACTION} ${when} ${renderMaintenanceCondition(back.name)} !${acls.anyOf(client, exempt)}`,
   );
 }
 

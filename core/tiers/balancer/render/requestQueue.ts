@@ -1,6 +1,7 @@
 import type { HaproxyPlan, ServerWait } from "../plan/haproxy.ts";
 import { type ConfigFile, file } from "../../../base/file.ts";
 import { renderLines } from "./haproxySyntax.ts";
+import { listMaintenanceLuaFiles } from "./maintenance.ts";
 import { listStickinessLuaFiles } from "./stickiness.ts";
 
 /*
@@ -172,6 +173,7 @@ export function listRequiredLuaFiles(haproxy: HaproxyPlan): ConfigFile[] {
   const { frontends, backends } = haproxy;
   return [
     ...listStickinessLuaFiles(haproxy),
+    ...listMaintenanceLuaFiles(haproxy),
     ...(backends.some(({ waitsFor }) => waitsFor) ? [HOLD_CLIENTS_LUA_FILE] : []),
     ...frontends.flatMap(({ loginFilter }) => loginFilter?.luaFile ?? []),
   ];

@@ -160,7 +160,7 @@ export const backendOptionsSchema = z.object({
     effect: "handover",
   }),
   maintenanceAllow: networkList().optional().register(docs, {
-    description: "A list of the networks that still reach the application during `maintenance`",
+    description: "A list of the networks that still reach the application during maintenance",
     effect: "handover",
   }),
   allow: networkList().optional().register(docs, {

@@ -31,16 +31,26 @@ $(recent_logs haproxy)"
     haproxy_reapply_drains
 }
 
-# Succeeds if the new configuration has different health checks or backend servers.
+# Succeeds if a backend that existed before has different health checks, or has lost a server. Adding a backend or a
+# server can take nothing down.
 have_health_checks_changed() {
     local tree
     while read -r tree; do
-        if [ -e "$tree$HAPROXY_CONFIG" ] && [ "$(print_health_check_config "$tree$HAPROXY_CONFIG")" != "$(print_health_check_config $HAPROXY_CONFIG)" ]; then return 0; fi
+        [ -e "$tree$HAPROXY_CONFIG" ] || continue
+        awk '
+            FNR == 1 { version++ }
+            /^[a-z]/ { section = $1 == "backend" ? $2 : $1; has[version, section]; sections[section] }
+            $1 == "server" { sub(/ maxconn [0-9]+/, ""); if (version == 1) lost[section, $0] = section; else delete lost[section, $0] }
+            /^ +(option httpchk|http-check|tcp-check|timeout check) / { checks[version, section] = checks[version, section] $0 }
+            END {
+                for (each in lost) if ((2, lost[each]) in has) exit 0
+                for (each in sections) if ((1, each) in has && (2, each) in has && checks[1, each] != checks[2, each]) exit 0
+                exit 1
+            }
+        ' "$tree$HAPROXY_CONFIG" "$HAPROXY_CONFIG" && return 0
     done <"$INCOMING/old-trees"
     return 1
 }
-
-print_health_check_config() { grep -E '^backend |^ +(option httpchk|http-check|tcp-check|timeout check|server) ' "$1" | sed -E 's/ maxconn [0-9]+//'; }
 
 # Fails if the new health checks take a whole backend down. The old results stay in effect until the new checks have
 # failed, so without this wait a broken check would be rolled out to every load balancer.

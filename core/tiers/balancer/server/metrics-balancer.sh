@@ -5,11 +5,14 @@ set -eu
 . "$HERE/vips.sh"
 
 print_balancer_health_metrics() {
-    local interface address family reachable
+    local interface address family reachable service
     while read -r interface address; do
         print_metric vip_held "$(! has_vip "$interface" "$address" || echo 1)" "vip=\"${address%/*}\""
     done <"$VIPS"
     print_metric failover_timestamp_seconds "$(stat -c %Y "$METRICS/failover" 2>/dev/null)" # see notify.sh
+    grep -s '^[^ ]* on ' "$STATE/service-maintenance" | while read -r service _; do # see maintenance.pl
+        print_metric maintenance 1 "proxy=\"$service\""
+    done
     # checker.pl writes these files. The first is missing while it is not running, and the others are then outdated.
     [ -e /run/ha-cluster/checks ] || return 0
     for family in ipv4 ipv6; do

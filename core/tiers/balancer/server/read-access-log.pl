@@ -4,15 +4,18 @@
 #   since=TIME     only lines from this time on; see systemd.time(7)
 #   status=REGEX   only lines whose whole second column matches
 #   grep=REGEX     only lines that match
+#   layout=FORMAT  grep applies to the columns in this sprintf format, as commands/logs/accessLogs.ts shows them
 #   lines=COUNT    only the last lines that pass those filters
 #   follow=1       then prints new lines until standard output closes
 use strict;
 use warnings;
+use POSIX qw(strftime);
 
 my $folder = shift;
 my %option = map { split /=/, $_, 2 } @ARGV;
 my $status = $option{status} // '[^\t]*';
 my $start_of_line = qr/^(\d+)\t(?:$status)\t/;
+utf8::decode($option{grep}) if defined $option{grep};
 my $grep = eval { defined $option{grep} ? qr/$option{grep}/ : undef };
 die 'invalid --grep: ', $@ =~ s/ at \S+ line .*//sr, "\n" if $@;
 my $since_ms = defined $option{since} ? parse_time($option{since}) : 0;
@@ -23,6 +26,22 @@ sub parse_time {
     open my $output, '-|', 'systemd-analyze', 'timestamp', '--', @_ or die "cannot run systemd-analyze: $!\n";
     /UNIX seconds: @([\d.]+)/ and return int($1 * 1000 + 0.5) while <$output>;
     die "invalid --since. Use an age such as 10m, or a time such as 2026-05-01T14:00\n";
+}
+
+my ($cached_second, $cached_time) = (-1, '');
+
+sub format_line {
+    my ($line) = @_;
+    return $line unless $option{layout};
+    chomp $line;
+    $line =~ s/\t(?:-1|<NOSRV>|<BADREQ>)(?=\t)/\t-/g;
+    $line =~ s/\tSuccess$/\tInvalid request/;
+    utf8::decode($line) if $line =~ s/(\\\\)|\\u00([89a-f][\da-f])/$1 || chr hex $2/gie;
+    my ($ms, @columns) = split /\t/, $line;
+    my $second = int($ms / 1000);
+    ($cached_second, $cached_time) = ($second, strftime('%FT%T', gmtime $second)) if $second != $cached_second;
+    no warnings; # a line may have been cut off
+    return sprintf($option{layout}, sprintf('%s.%03dZ', $cached_time, $ms % 1000), @columns) =~ s/ -$//r;
 }
 
 sub list_starts {
@@ -40,7 +59,7 @@ sub open_file {
     return sub {
         1 while sysread $file, $buffer, 1 << 20, length $buffer;
         my $complete = substr $buffer, 0, rindex($buffer, "\n") + 1, '';
-        return grep { /$start_of_line/ && $1 >= $since_ms && (!$grep || /$grep/) } split /^/, $complete;
+        return grep { /$start_of_line/ && $1 >= $since_ms && (!$grep || format_line($_) =~ $grep) } split /^/, $complete;
     };
 }
 

@@ -1,8 +1,11 @@
+import { isDeepStrictEqual } from "node:util";
 import { sortUnique } from "../../../base/collections.ts";
 import type { Problem } from "../../../config/problems.ts";
 import { formatKeyPath } from "../../../config/schema/messages.ts";
 import type { Spec } from "../../../config/spec.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import type { Plan, PlannedServer } from "../../../plan/plan.ts";
+import { bundleFiles, changedFiles } from "../../../push/render/bundle.ts";
+import { renderServerFiles } from "../../../push/render/serverFiles.ts";
 import type { Deployed } from "../../../state/deployed.ts";
 import { APP_ENV_FILE } from "../../../state/ServerFiles.ts";
 import { findGroupAccount, listGroupAccountNames, NO_DATABASE } from "../users/groupAccounts.ts";
@@ -91,4 +94,20 @@ export function planAccountLock(
     (label) => label !== formatLabel(wanted),
   );
   return planOneTimeStep(isDue ? formatLabel(wanted) : undefined, last);
+}
+
+export function listQuorumMembers({ databases, witness }: Plan): PlannedServer[] {
+  return witness ? [...databases, witness] : databases;
+}
+
+/** Whether the list of databases and users is the only file that changes on the database servers and the witness. */
+export function differOnlyInAccounts(plan: Plan, { configs }: DeployedConfigs): boolean {
+  const planned = plan.database?.access ?? parseDatabaseAccess({});
+  const hasPlannedAccounts = ({ id }: PlannedServer): boolean =>
+    isDeepStrictEqual(parseDatabaseAccess(configs[id]?.readSettings(DATABASE_USERS_FILE) ?? {}), planned);
+  const keepsOtherFiles = (node: PlannedServer): boolean =>
+    changedFiles(configs[node.id]?.bundle ?? "", bundleFiles(renderServerFiles(plan, node, {}))).every(
+      (path) => path === DATABASE_USERS_FILE,
+    );
+  return !plan.databases.every(hasPlannedAccounts) && listQuorumMembers(plan).every(keepsOtherFiles);
 }

@@ -52,12 +52,12 @@
       notify: keepalived
       tags: keepalived
 
-    - name: Lua scripts
+    - name: Lua scripts and lists
       ansible.builtin.copy:
         src: "{{ tree }}/etc/haproxy/{{ item }}"
         dest: "/etc/haproxy/{{ item }}"
         mode: "0644"
-      loop: [draining.lua, hold-clients.lua]
+      loop: [draining.lua, hold-clients.lua, maintenance.lua, maintenance.acl]
 
     - name: haproxy.cfg
       ansible.builtin.copy:

@@ -6,4 +6,5 @@ runtime:
   options:
     packagemanager: npm
     typescript: false
+    nodeargs: --max-semi-space-size=64
 main: program.ts

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { createSync } from "tar";
 import { readImageArchive } from "../../../../clients/releases/readImageArchive.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
@@ -79,6 +79,53 @@ test("a nested index keeps its saved platforms, but no attestations", async () =
     ids,
     configs.slice(0, 2).map((each) => `sha256:${hash("sha256", each)}`),
   );
+});
+
+/** Writes an OCI archive whose index lists what `describe` returns. */
+function writeOciArchive(describe: (add: (content: string | Buffer | object) => object) => object[]): string {
+  const files: Files = {};
+  const manifests = describe((content) => addBlob(files, content));
+  return writeArchive({ ...files, "index.json": JSON.stringify({ manifests }) });
+}
+
+test("attestations, signatures and platforms without layers are skipped, and a large configuration is read", async () => {
+  const config = configFor("amd64", "linux", "x".repeat(2 ** 21));
+  const archive = writeOciArchive((add) => [
+    add({ config: { ...add("{}"), mediaType: "application/vnd.oci.empty.v1+json" }, layers: [add("{ }")] }),
+    add({ config: { ...add("no JSON"), mediaType: "application/vnd.example" } }),
+    add({ config: add(configFor("", "")), layers: [add("a signature")] }),
+    add({ config: add(configFor("arm64")), layers: [addBlob({}, "not saved")] }),
+    add({ config: add(config), layers: [add("a")] }),
+  ]);
+  assert.deepEqual((await readImageArchive(archive)).ids, [`sha256:${hash("sha256", config)}`]);
+});
+
+test("of a gzip and a zstd variant, the gzip one is deployed, but two tags are two images", async () => {
+  const [gzip, zstd] = [gzipSync("layer"), zstdCompressSync("layer")];
+  const write = (layers: Buffer[], tags = ["shop", "shop"]): string =>
+    writeOciArchive((add) =>
+      layers.map((layer, index) => ({
+        ...add({ config: add(configFor("amd64", "linux", String(index))), layers: [add(layer)] }),
+        annotations: { "org.opencontainers.image.ref.name": tags[index] },
+      })),
+    );
+  for (const layers of [
+    [gzip, zstd],
+    [zstd, gzip],
+  ])
+    assert.equal((await readImageArchive(write(layers))).blobs.at(-1)!.sha256, hash("sha256", gzip));
+  await assert.rejects(readImageArchive(write([gzip, zstd], ["shop", "blog"])), /several images/);
+});
+
+test("an index that is listed many times is read once, and deep nesting is refused", async () => {
+  const nest = (depth: number): string =>
+    writeOciArchive((add) => {
+      let top = add({ config: add(configFor("amd64")), layers: [add("a")] });
+      for (let level = 0; level < depth; level++) top = add({ manifests: Array.from({ length: 100 }, () => top) });
+      return [top];
+    });
+  assert.equal((await readImageArchive(nest(6))).ids.length, 1);
+  await assert.rejects(readImageArchive(nest(40)), /nested/);
 });
 
 test("an archive that is not exactly one image is refused", async () => {

@@ -50,7 +50,7 @@ describe("choosing the server for a backup command", () => {
     const { nodes } = await createFakeNodes({ "db1 part": 1 });
     assert.throws(
       () => requireNodeWithRole("writer", nodes),
-      /No reachable database server accepts writes.*\nCannot query db1: simulated error/,
+      /^Error: Cannot reach .*\n.*db1: simulated error\n.*HA_CLUSTER_SSH_TIMEOUT/,
     );
   });
 

@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { type FleetCommandOptions, runFleetCommand, selectStacks } from "../../../../commands/fleet/command.ts";
 import { formatFleetRows, STATUS_COLUMNS } from "../../../../commands/fleet/formatFleetRows.ts";
 import { PACKAGE_ROOT } from "../../../../clients/project.ts";
-import { HEALTHY_STATUS, stubFleet } from "../../../../dev/harness/stubFleet.ts";
+import { HEALTHY_STATUS, stubFleet } from "./stubFleet.ts";
 import type { FleetRow } from "../../../../commands/fleet/collectRows.ts";
 import { FleetMember } from "../../../../commands/fleet/fleetMember.ts";
 import { pulumiChange } from "../../../../commands/fleet/changes.ts";

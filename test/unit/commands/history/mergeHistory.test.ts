@@ -3,12 +3,22 @@ import { test } from "node:test";
 import { mergeHistory } from "../../../../commands/history/mergeHistory.ts";
 
 /** Takes each server's records, with times abbreviated to MM:SS. */
-function summarize(records: Record<string, string[]>): string[] {
+function summarize(
+  records: Record<string, string[]>,
+  updates: [start: string, end: string, result: string][] = [],
+): string[] {
+  const newestFirst = updates.toReversed().map(([start, end, result]) => ({
+    startTime: `2026-12-01T10:${start}.000Z`,
+    endTime: `2026-12-01T10:${end}.000Z`,
+    result,
+  }));
   const outputs = Object.entries(records).map(
     ([server, lines]) => [server, lines.join("\n").replaceAll(/:(\d\d:\d\d) /g, ":2026-12-01T10:$1Z ")] as const,
   );
-  return mergeHistory(new Map(outputs)).map(({ who, command, details, result, servers }) =>
-    [who, command, details, result, ...servers].filter(Boolean).join(" "),
+  return mergeHistory(new Map(outputs), newestFirst).map(({ who, command, details, result, servers, failedServers }) =>
+    [who, command, details, result, ...servers, ...failedServers.map((server) => `!${server}`)]
+      .filter(Boolean)
+      .join(" "),
   );
 }
 
@@ -26,7 +36,41 @@ test("pushes belong to the operation that was running, or else count as an `up` 
         "operations:truncated",
       ],
     }),
-    ["ann@a up 0123abcd+ ok lb1 lb2", "bob@b replace lb2 ok lb2", "eve@e up failed"],
+    ["ann@a up 0123abcd+ ok lb1 lb2", "bob@b replace lb2 ok lb2", "eve@e up failed !lb2"],
+  );
+});
+
+test("a first deployment is one row, although other servers succeed after one has failed", () => {
+  const records = {
+    lb1: ["pushes:01:00 files changed by ann@a: vips"],
+    app1: ["pushes:02:00 files failed by ann@a: app.env", "pushes:05:00 files changed by ann@a: app.env"],
+    db1: ["pushes:02:30 files changed by ann@a: my.cnf"],
+  };
+  const rows = ["ann@a up failed db1 lb1 !app1", "ann@a up ok app1"];
+  assert.deepEqual(summarize(records), rows);
+  assert.deepEqual(
+    summarize(records, [
+      ["00:00", "02:31", "failed"],
+      ["04:00", "05:10", "succeeded"],
+    ]),
+    rows,
+  );
+});
+
+test("a run that failed elsewhere than in a push is listed as failed", () => {
+  const lb1 = [
+    "pushes:01:00 files changed by ann@a: vips",
+    "operations:03:05 a1 started ann@a up ",
+    "operations:03:50 a1 ok ann@a up ",
+    "operations:05:05 b2 started ann@a up 0123abcd",
+    "operations:05:30 b2 failed ann@a up 0123abcd on=app1,db1",
+  ];
+  assert.deepEqual(
+    summarize({ lb1 }, [
+      ["00:00", "02:00", "failed"],
+      ["03:00", "03:51", "failed"],
+    ]),
+    ["ann@a up failed lb1", "ann@a up failed", "ann@a up 0123abcd failed !app1 !db1"],
   );
 });
 
@@ -46,6 +90,6 @@ test("a deployment is listed once, and its retry separately", () => {
       app2: ["operations:00:05 - failed ci deploy app-1", "operations:03:00 - ok ci deploy app-1"],
       app3: ["operations:03:05 - ok ci deploy app-1"],
     }),
-    ["ci deploy app-1 failed app1", "ann exec sh app1", "ci deploy app-1 ok app2 app3"],
+    ["ci deploy app-1 failed app1 !app2", "ann exec sh app1", "ci deploy app-1 ok app2 app3"],
   );
 });

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { parse } from "yaml";
+import type { ClusterSummary } from "../../../../core/plan/describe.ts";
 import { exec, type ExecResult } from "../../../../clients/process/exec.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
 
@@ -55,12 +57,13 @@ describe("`ha-cluster plan`", () => {
     assert.match(taken.stdout, /globex-lb-dc3:[^]*ipv4: 203\.0\.113\.114/);
   });
 
-  test("takes the stack name from a file that ends in .YML", async () => {
+  test("prints YAML that ends with a summary, and takes the stack name from a file that ends in .YML", async () => {
     const file = join(folder.path, "Pulumi.initech.YML");
     writeFileSync(file, text.replace(/^ *ha-cluster:customer:.*\n/m, ""));
     const { code, stdout, stderr } = await plan(file, "--file-only");
     assert.equal(code, 0, stderr);
-    assert.match(stdout, /initech-lb-dc1/);
+    assert.ok("initech-lb-dc1" in (parse(stdout) as ClusterSummary).servers);
+    assert.match(stdout.split("\n").slice(-10).join("\n"), /^#.*initech[^]*3 load-balancer[^]*203\.0\.113\.100/m);
   });
 
   test("warns and continues if another stack file cannot be checked for address conflicts", async () => {

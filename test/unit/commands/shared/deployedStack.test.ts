@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireDataProtection, requireSupportedScripts } from "../../../../commands/shared/deployedStack.ts";
+import { requireSupportedScripts } from "../../../../commands/shared/deployedStack.ts";
+import { requireDataProtection } from "../../../../commands/shared/requireDataProtection.ts";
 import type { DeployedCluster } from "../../../../clients/pulumi/deployed.ts";
 import type { Stack } from "../../../../clients/pulumi/stack.ts";
 import { parseDeployedState } from "../../../../core/state/parseState.ts";

@@ -46,6 +46,23 @@ test("shows the VIP holder, backends, database roles, certificates and last back
   assert.match(text, /Last backup\n {2}database +2026-12-01 10:00 UTC, 2\.0 hours ago\n {2}database blog +none yet$/);
 });
 
+test("status and verify show a service in maintenance by its newest record, and expect its 503", () => {
+  const seen = observe();
+  const record = { service: "web", isOn: true, at: NOW.getTime() / 1000, who: "ann" };
+  getServerFacts(seen, MASTER).maintenance = [{ ...record, isOn: false, at: record.at - 1 }];
+  assert.equal(summarize(seen).maintenance, undefined);
+  getServerFacts(seen, "dev-lb-dc2").maintenance = [record];
+  assert.deepEqual(summarize(seen).maintenance, [{ service: "web", since: "2026-12-01T12:00:00Z", who: "ann" }]);
+  assert.match(screen(seen), /maintenance\n +web .*ann/);
+  seen.urlProbes[0]!.status = 503;
+  assert.deepEqual(
+    evaluateObservations(CLUSTER, seen, NOW).flatMap(({ check, where, severity }) =>
+      check === "outside" ? [[where, severity]] : [],
+    ),
+    [["web", "warning"]],
+  );
+});
+
 test("status and verify report ACME problems, with the earliest expiry on any load balancer", () => {
   const seen = observe();
   const setAcme = (server: string, state: string, days: number, rest: string): void => {
@@ -113,8 +130,26 @@ test("unreachable servers are listed, and do not hide the others", () => {
   });
   assert.match(text, /no reachable holder[^]*reported by dev-lb-dc2[^]*dev-db-dc1 +writer/);
   assert.match(text, /dev-db-dc3 +unknown +unreachable/);
-  assert.match(text, /Unreachable servers\n +dev-db-dc3 +Connection timed out\n +dev-lb-dc1 /);
+  for (const name of lost) assert.match(text, new RegExp(`^${name} is down`, "m"));
   assert.match(text, /ha-cluster verify --stack dev$/);
+});
+
+test("a silent datacenter is reported as one outage, unless a server answers or no load balancer does", () => {
+  const lose = (pattern: RegExp, reason: string): string => {
+    const { inspections } = observe();
+    const lost = inspections.filter(({ machine }) => pattern.test(machine.name));
+    return screen({
+      inspections: inspections.filter((each) => !lost.includes(each)),
+      unreachable: lost.map(({ machine }) => ({ name: machine.name, reason })),
+    });
+  };
+  for (const reason of ["no response within 10 s", "connect EHOSTUNREACH", "Channel open failure: No route to host"]) {
+    assert.deepEqual(lose(/dc2/, reason).match(/^\S+ is down/gm), ["dc2 is down"]);
+    assert.ok(!lose(/dc2/, reason).includes(reason));
+  }
+  const refused = lose(/dc2/, "Permission denied (publickey).");
+  assert.match(refused, /dev-db-dc2.*Permission denied/);
+  for (const text of [refused, lose(/./, "Connection timed out")]) assert.doesNotMatch(text, /is down/);
 });
 
 test("with no server reachable, certificates are still shown, and nothing is reported as absent", () => {

@@ -76,6 +76,8 @@ describe("resource graph of load balancers on existing hosts", () => {
       "/etc/ha-cluster/vips",
       "/etc/haproxy/draining.lua",
       "/etc/haproxy/haproxy.cfg",
+      "/etc/haproxy/maintenance.acl",
+      "/etc/haproxy/maintenance.lua",
       "/etc/keepalived/keepalived.conf",
       "/etc/network/interfaces.d/ha-cluster",
       "/etc/systemd/system/ha-cluster-checker.service",

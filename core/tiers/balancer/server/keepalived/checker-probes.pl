@@ -54,6 +54,12 @@ sub send_ping {
     send($target->{socket}, echo_request($is_ipv6 ? 128 : 8, ping_id($target), $round, $payload), 0);
 }
 
+# Sends a ping whose reply counts for nothing, after send_ping.
+sub send_message {
+    my ($target, $payload) = @_;
+    send($target->{socket} // return, echo_request(8, $PING_ID + 3, 0, $payload), 0);
+}
+
 # Sends a ping that fills a packet, after send_ping. Clients beyond the gateway use no jumbo frames.
 sub send_large_ping {
     my ($target) = @_;

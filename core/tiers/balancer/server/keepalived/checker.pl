@@ -20,6 +20,7 @@ use Socket;
 my $HERE = $0 =~ s{/[^/]*$}{}r;
 require "$HERE/checker-rules.pl";
 require "$HERE/checker-probes.pl";
+require "$HERE/checker-switches.pl";
 
 my $RUN = "/run/ha-cluster";
 my $REPORT_PREFIX = "ha-cluster-checker/1 "; # a protocol token
@@ -93,7 +94,10 @@ sub log_change {
 
 sub accept_report {
     my ($target, $path, $payload) = @_;
-    return if index($payload, $REPORT_PREFIX) != 0;
+    if (index($payload, $REPORT_PREFIX) != 0) {
+        accept_switches($payload) if $path eq "direct" && $target->{network} eq "internal";
+        return;
+    }
     if ($payload ne ($target->{payload} // "")) {
         my %theirs = $payload =~ / ([^ =]+)=([\w.]+)/g;
         return if any { !defined $theirs{$_} } qw(id vrrp sees haproxy);
@@ -121,6 +125,11 @@ sub send_pings {
     return unless @silent && $ipv4_gateway;
     if ($round % $SECOND == 0) { send_ping_through_gateway($_, $ipv4_gateway, $payload) for @silent }
     send_ping($vip_target, $round, $payload) if $vip_target && $round % 2 == 0 && $payload =~ / vrrp=MASTER/;
+}
+
+sub send_switches {
+    my $payload = read_switches() // return;
+    send_message($_, $payload) for grep { $_->{kind} eq "peer" } @{ $networks{internal} };
 }
 
 # A neighbor that keeps asking for the VIP's MAC address shows that no load balancer holds it.
@@ -205,6 +214,7 @@ sub check_haproxy {
     record("haproxy", $has_answered ? 0 : is_haproxy_busy() ? $BUSY_HAPROXY_FAILURE : 1);
     %haproxy_results = () if is_failing($checks{haproxy});
     %haproxy_results = parse_statistics($question->{answer}) if $has_answered && $question->{answer} =~ /\A# pxname.*\n\n\z/s;
+    check_loaded_switches($question->{answer}) if $question && $question->{is_closed} && $question->{answer} && $question->{command} =~ /^show acl/;
     record("frontends", $haproxy_results{frontends});
     record("backend:$_", $haproxy_results{"backend:$_"}, $backend_lag{$_}) for keys %backend_lag;
     undef $question if $question && ($question->{is_closed} || ++$question->{age} >= 2 * $SECOND);
@@ -282,7 +292,8 @@ while (1) {
         probe_peer_ports();
     }
     send_pings($payload);
-    $question //= ask_haproxy($round % $SECOND == 0 ? "show stat" : "show cli level");
+    send_switches() if $round % $SECOND == 1;
+    $question //= ask_haproxy($round % $SECOND == 0 ? "show stat" : $round % $SECOND == 1 && format_switches_question() || "show cli level");
     # The jitter keeps the load balancers from taking fixed turns at a gateway that limits its replies.
     select(undef, undef, undef, (0.95 + rand(0.1)) / $SECOND);
     $round++;

@@ -26,6 +26,8 @@ const INVALID: [keys: RawStack, key: string, cause: RegExp][] = [
     "packageIndex",
     /^(?!.*hunter2).*credentials/,
   ],
+  [{ dependencies: "r.txt", nodeMirror: "https://example.com" }, "nodeMirror", /no package.json/],
+  [{ runtime: "node", nodeMirror: "https://example.com:99999" }, "nodeMirror", /not a valid URL/],
   [{ assets: ["../build"] }, "assets", /inside the release/],
   [{ assets: ["var/build"], writable: ["var"] }, "assets", /can write to/],
   [{ documentRoot: "public" }, "documentRoot", /not supported with runtime python/],

@@ -110,3 +110,22 @@ test("a push waits long enough for a new health check to mark servers as down", 
   assert.equal(fallSeconds({}), 2 * (1 + 4) + 1);
   assert.equal(fallSeconds({ interval: 5, timeout: 10, fall: 3 }), 3 * (5 + 10) + 1);
 });
+
+test("a push waits for the health checks only if they could take a running backend down", () => {
+  const render = (services: object, perDatacenter = 2): string => {
+    const keys = { services: { web: { http: 80 }, ...services }, appServers: { app: { perDatacenter } } };
+    return renderHaproxy(createPlan(specOf(dualStack(keys))).loadBalancers[0]!.haproxy);
+  };
+  const waits = (config: string): boolean => {
+    writeFileSync(join(folder.path, "old-config"), render({}));
+    writeFileSync(join(folder.path, "config"), config);
+    writeFileSync(join(folder.path, "old-trees"), "old-\n");
+    const script = SCRIPT.replace("haproxy_drain_removed_servers", "have_health_checks_changed");
+    return spawnSync("sh", ["-c", script], { cwd: folder.path }).status === 0;
+  };
+  assert.deepEqual([render({}, 3), render({ shop: { http: 81 } })].map(waits), [false, false]);
+  assert.deepEqual([render({}, 1), render({ web: { http: 80, healthCheck: { path: "/up" } } })].map(waits), [
+    true,
+    true,
+  ]);
+});

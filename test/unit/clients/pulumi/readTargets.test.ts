@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 
 test("the targets come from the Pulumi process above the language host", () => {
-  const program = `console.log(JSON.stringify(require("./clients/pulumi/readReplaceTargets.ts").readReplaceTargets()))`;
+  const program = `console.log(JSON.stringify(require("./clients/pulumi/readTargets.ts").readTargets()))`;
   // The trailing commands keep each shell alive as a parent.
   const languageHost = `sh -c '"$NODE" -e "$PROGRAM"; true'; true`;
   const options = [
@@ -25,5 +25,6 @@ test("the targets come from the Pulumi process above the language host", () => {
     encoding: "utf8",
     env: { ...process.env, NODE: process.execPath, PROGRAM: program },
   });
-  assert.deepEqual(JSON.parse(stdout), ["**::a b", "d=e", "f"], stderr);
+  const expected = { replaced: ["**::a b", "d=e", "f"], included: ["c"], excluded: [], withDependents: false };
+  assert.deepEqual(JSON.parse(stdout), expected, stderr);
 });

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { FleetProject } from "../../commands/fleet/fleetMember.ts";
-import type { StatusJson } from "../../commands/fleet/inspectMember.ts";
+import type { FleetProject } from "../../../../commands/fleet/fleetMember.ts";
+import type { StatusJson } from "../../../../commands/fleet/inspectMember.ts";
 
 export const HEALTHY_STATUS: StatusJson = {
   servers: [],
