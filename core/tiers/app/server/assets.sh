@@ -5,10 +5,7 @@ set -eu
 
 ASSET_FOLDERS_FILE=/etc/ha-cluster/asset-folders # one path per line, relative to the release; absent if there are none
 
-assets_packages() {
-    [ ! -e "$INCOMING/files$ASSET_FOLDERS_FILE" ] || echo python3
-    list_release_build_packages
-}
+assets_packages() { [ ! -e "$INCOMING/files$ASSET_FOLDERS_FILE" ] || echo python3; }
 
 # Call this after a release has passed its checks, and before it gets requests. A failure doesn't stop the release.
 assets_exchange_with_peers() {

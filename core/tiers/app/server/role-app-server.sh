@@ -84,6 +84,7 @@ app_server_packages() {
     [ ! -e "$INCOMING/files$DEPLOY_KEYS_FILE" ] || printf '%s\n' python3 rsync sudo # rrsync needs Python
     shared_packages
     assets_packages
+    list_release_build_packages
     data_packages
     cat "$INCOMING/files$APP_PACKAGES_FILE" 2>/dev/null || :
     [ -z "$(app_runtime)" ] || "$(app_runtime)_packages"
