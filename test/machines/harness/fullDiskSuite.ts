@@ -184,6 +184,22 @@ for folder in ${folders.join(" ")} /var/tmp; do cp -a $folder ${DISK}/; mount --
     assert.equal(lost, 0);
   });
 
+  if (tableSize !== undefined)
+    test("a standby that stays away does not prevent the cleanup after a huge statement", async () => {
+      const writer = await cluster.waitForWriter();
+      const standby = otherNodes(writer)[0]!;
+      await on(standby, "/opt/ha-cluster/farewell.sh database");
+      await onAll(leave(500));
+      assert.match(await query(sql.insertRows(3_000_000)), /ERROR|FATAL/);
+      await waitForRefusal();
+      const backdate = () => on(writer, "find /run/ha-cluster-reserve/refusing -exec touch -d '-11 min' {} +");
+      await until("the start of the refusal to be recorded", backdate, () => true);
+      await until("writes to resume", write, (said) => said === "", { ...POLLING, seconds: 240 });
+      await growDisks();
+      assertDone(await cluster.push(standby));
+      await cluster.waitForWriter();
+    });
+
   test("database.diskReserve: 0 allows writes again, without a restart", async () => {
     await onAll(leave(-300));
     await waitForRefusal();

@@ -14,13 +14,14 @@ wal_keep_size = '65MB'
 max_wal_size = '97MB'"
 PG_RESERVE_VACUUM=ha-cluster-reserve-vacuum # the application_name of that session
 PG_RESERVE_HBA_COMMENT='# disk reserve'
+PG_RESERVE_SINCE=$RESERVE_STATE/refusing # created when writes were first refused
 PG_RESERVE_WRITERS=$RESERVE_STATE/writers # the roles that were caught overriding the default
 
 run_reserve_sql() { PGOPTIONS='-c default_transaction_read_only=off -c synchronous_commit=local' pg_sql "$(pg_fact NODE)" "${1:-10}"; }
 
 postgresql_reserve_allow() {
     local resets
-    rm -f "$PG_RESERVE_WRITERS"
+    rm -f "$PG_RESERVE_WRITERS" "$PG_RESERVE_SINCE"
     if grep -qs "$PG_RESERVE_HBA_COMMENT\$" "$PG_DATA/pg_hba.conf"; then
         sed -i "/$PG_RESERVE_HBA_COMMENT\$/d" "$PG_DATA/pg_hba.conf"
         echo 'SELECT pg_reload_conf()' | run_reserve_sql >/dev/null
@@ -42,10 +43,11 @@ SQL
 # A statement that was rolled back leaves its rows and its WAL behind. Removing them needs some space itself.
 postgresql_reserve_refuse() {
     set_read_only_default
+    [ -e "$PG_RESERVE_SINCE" ] || : >"$PG_RESERVE_SINCE"
     [ "$1" -ge 32 ] && [ -z "$(find "$RESERVE_STATE" -name checkpoint -newermt '-10 seconds')" ] || return 0
     touch "$RESERVE_STATE/checkpoint"
     delete_spare_wal
-    if [ "$1" -ge $(($2 / 2)) ] && are_all_standbys_streaming; then
+    if [ "$1" -ge $(($2 / 2)) ] && may_primary_clean_up; then
         use_up_recycled_wal
         (flock -n 8 && vacuum_dead_rows $(($1 / 4))) 8>"$RESERVE_STATE/vacuum" &
     fi
@@ -55,7 +57,7 @@ postgresql_reserve_refuse() {
 # wal_keep_size keeps what it needs from the primary.
 delete_spare_wal() {
     local setting settings="$PG_RESERVE_WAL_SETTINGS"
-    patroni_is "$(pg_fact NODE)" replica || are_all_standbys_streaming || settings=$(echo "$settings" | grep -v ^wal_keep_size)
+    patroni_is "$(pg_fact NODE)" replica || may_primary_clean_up || settings=$(echo "$settings" | grep -v ^wal_keep_size)
     {
         echo "$settings" | while read -r setting; do
             grep -qs "^${setting%% *} " "$PG_DATA/postgresql.auto.conf" || echo "ALTER SYSTEM SET $setting; SELECT pg_reload_conf();"
@@ -64,8 +66,10 @@ delete_spare_wal() {
     } | run_reserve_sql 1 >/dev/null || :
 }
 
-# True only on the primary. A standby that is away would miss the WAL of the cleanup, and need a full copy.
-are_all_standbys_streaming() {
+# A standby that is away would miss the WAL of the cleanup, and need a full copy, so it gets ten minutes to return.
+may_primary_clean_up() {
+    [ "$(pg_value "$(pg_fact NODE)" 'SELECT pg_is_in_recovery()')" = f ] || return 1
+    [ -z "$(find "$PG_RESERVE_SINCE" -mmin +10)" ] || return 0
     [ "$(pg_value "$(pg_fact NODE)" "SELECT count(DISTINCT client_addr) FROM pg_stat_replication WHERE state = 'streaming' AND usename = 'replicator'")" = "$(pg_peers | wc -l)" ]
 }
 
