@@ -66,6 +66,8 @@ export const RELEASE_AREAS: Record<string, Area> = {
       "machines/backups/galera-backups": 9,
       "machines/backups/postgresql-backups": 6,
       "machines/containers": 7,
+      "machines/containers/deploy-dockerfile": 3,
+      "machines/containers/formats": 2,
       "machines/debian-13/app-small-tmp": 1,
       "machines/debian-13/galera-upgrade": 10,
       "machines/debian-13/postgresql-upgrade": 14,
