@@ -3,14 +3,13 @@ import { existsSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { exec, execOrThrow } from "../../clients/process/exec.ts";
+import { exec } from "../../clients/process/exec.ts";
 import { createPrivateFolder } from "../../clients/process/privateFolder.ts";
 import { Stack } from "../../clients/pulumi/stack.ts";
+import { unpackLatestRelease } from "../harness/unpackLatestRelease.ts";
 import { Lab } from "../harness/lab/lab.ts";
 import { getLabStackStateFolder, LAB_PASSPHRASE, ROOT } from "../harness/lab/paths.ts";
 import { computeMinMedianMax, formatMarkdownTable, formatMedianAndRange } from "./report.ts";
-
-const RELEASE_0_3_0 = "4de125c0";
 
 const COMMANDS = [["status"], ["verify"], ["ssh", "app-dc1-1", "true"], ["server", "status"], ["history"], ["plan"]];
 
@@ -61,13 +60,6 @@ async function compare(rival: string, stack: Stack, command: string[], runs: num
   ];
 }
 
-async function unpackRelease(): Promise<string> {
-  const folder = createPrivateFolder("bench");
-  await execOrThrow("sh", ["-c", 'git archive "$0" | tar -x -C "$1"', RELEASE_0_3_0, folder], { cwd: ROOT });
-  await execOrThrow("npm", ["ci", "--ignore-scripts", "--prefer-offline"], { cwd: folder });
-  return folder;
-}
-
 async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     options: { runs: { type: "string", default: "3" }, against: { type: "string" } },
@@ -82,7 +74,7 @@ async function main(): Promise<void> {
     passphrase: LAB_PASSPHRASE,
     environment: await new Lab("dev").environment(),
   });
-  const rival = values.against === undefined ? await unpackRelease() : resolve(values.against);
+  const rival = values.against === undefined ? await unpackLatestRelease(createPrivateFolder("bench")) : resolve(values.against);
   const rows = [];
   for (const command of commands) rows.push(await compare(rival, stack, command, Number(values.runs)));
   console.log(formatMarkdownTable(["", "seconds", "seconds before", "ratio", "ratio of CPU time", "load"], rows));

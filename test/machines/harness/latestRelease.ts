@@ -1,18 +1,15 @@
 import { execOrThrow } from "../../../clients/process/exec.ts";
-import { ROOT } from "../../../dev/harness/lab/paths.ts";
+import { unpackLatestRelease } from "../../../dev/harness/unpackLatestRelease.ts";
 import { computeScriptsVersion, renderScriptInstaller, type Scripts } from "../../../core/push/render/scripts.ts";
 import { temporaryFolder } from "../../support/folder.ts";
 import { assertDone } from "./databases.ts";
 import type { Machine } from "./machine.ts";
 
-const RELEASE_0_3_0 = "4de125c0";
-
 /** Evaluates CommonJS code in a checkout of 0.3.0. It gets `input` as JSON in `process.argv[1]`, and yields JSON. */
 export async function evaluateInLatestRelease(code: string, input: unknown): Promise<unknown> {
   const folder = temporaryFolder();
   try {
-    await execOrThrow("sh", ["-c", 'git archive "$0" | tar -x -C "$1"', RELEASE_0_3_0, folder.path], { cwd: ROOT });
-    await execOrThrow("npm", ["ci", "--omit=dev", "--ignore-scripts", "--prefer-offline"], { cwd: folder.path });
+    await unpackLatestRelease(folder.path);
     const args = ["--require", "tsx/cjs", "-p", code, JSON.stringify(input)];
     // Its harness would take the process for a test, and print a report.
     const command = ["-u", "NODE_TEST_CONTEXT", process.execPath, ...args];
