@@ -20,7 +20,12 @@ function addSite(file: StackFile, folder: string, name: string): void {
   const release = join(folder, name);
   mkdirSync(release);
   writeFileSync(join(release, "index.php"), `<?php echo "${name}";`);
-  file.set(`appServers.${name}`, { runtime: "php", release, database: name, perDatacenter: { dc1: 1, dc2: 1, dc3: 0 } });
+  file.set(`appServers.${name}`, {
+    runtime: "php",
+    release,
+    database: name,
+    perDatacenter: { dc1: 1, dc2: 1, dc3: 0 },
+  });
   file.set(`services.${name}`, { vips: ["www", "api"], http: 80, hosts: [`${name}.example.com`], servers: name });
 }
 

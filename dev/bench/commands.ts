@@ -74,7 +74,8 @@ async function main(): Promise<void> {
     passphrase: LAB_PASSPHRASE,
     environment: await new Lab("dev").environment(),
   });
-  const rival = values.against === undefined ? await unpackLatestRelease(createPrivateFolder("bench")) : resolve(values.against);
+  const rival =
+    values.against === undefined ? await unpackLatestRelease(createPrivateFolder("bench")) : resolve(values.against);
   const rows = [];
   for (const command of commands) rows.push(await compare(rival, stack, command, Number(values.runs)));
   console.log(formatMarkdownTable(["", "seconds", "seconds before", "ratio", "ratio of CPU time", "load"], rows));

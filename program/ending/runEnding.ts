@@ -76,6 +76,7 @@ export async function leaveRun(lastMessage: Promise<void>): Promise<void> {
 
 /** Call this once a failed run has nothing left to do. By then, Pulumi has printed the errors of the steps. */
 export async function finishFailedRun(): Promise<void> {
-  for (const { urn, text, isShortened } of failedSteps) if (isShortened) await pulumi.log.error(text, referToResource(urn));
+  for (const { urn, text, isShortened } of failedSteps)
+    if (isShortened) await pulumi.log.error(text, referToResource(urn));
   await hideOutputs();
 }

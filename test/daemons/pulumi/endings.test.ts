@@ -57,7 +57,11 @@ before(async () => {
   symlinkSync(join(PACKAGE_ROOT, "node_modules"), join(folder.path, "node_modules"));
   write("Pulumi.yaml", "name: own\nruntime: { name: nodejs, options: { typescript: false } }");
   write("index.js", PROGRAM);
-  const environment = { PULUMI_HOME: join(folder.path, "home"), STUB_FAILS: "app-1-config", STUB_ERROR: FAILED_RELEASE };
+  const environment = {
+    PULUMI_HOME: join(folder.path, "home"),
+    STUB_FAILS: "app-1-config",
+    STUB_ERROR: FAILED_RELEASE,
+  };
   stack = await Stack.open({ name: "dev", checkout: folder.path, state: folder.path, passphrase: "lab", environment });
   assert.match(await stack.runOrThrow(UP), /host key 49/);
 });

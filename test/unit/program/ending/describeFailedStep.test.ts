@@ -3,7 +3,11 @@ import { test } from "node:test";
 import { describeFailedStep } from "../../../../program/ending/describeFailedStep.ts";
 
 const describeOutput = (...lines: string[]) =>
-  describeFailedStep("lb-1-config", "acme-lb-1", `Process exited with status 1: running "a \\"b\\": c":\n${lines.join("\n")}`);
+  describeFailedStep(
+    "lb-1-config",
+    "acme-lb-1",
+    `Process exited with status 1: running "a \\"b\\": c":\n${lines.join("\n")}`,
+  );
 
 test("a short error is kept whole, without the command and the progress, and gets a next step", () => {
   const { text, isShortened } = describeOutput("progress", "load-balancer files: refused, invalid", "unknown keyword");
