@@ -58,8 +58,8 @@ before(async () => {
     ({ code }) => code === 0,
   );
 });
-after(async () => {
-  await site.close();
+after(() => {
+  site.close();
   folder.remove();
 });
 

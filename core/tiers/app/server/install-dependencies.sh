@@ -103,7 +103,7 @@ install_with_uv() {
     [ -e "$tool/bin/uv" ] || pip install --quiet --upgrade --target "$tool" "uv==$UV_VERSION"
     export UV_PYTHON="$PWD/.venv/bin/python" UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy
     [ -n "$frozen" ] || "$tool/bin/uv" lock
-    pinned=$(list_packages_with_own_index)
+    pinned=$(python -I -c "$LIST_PACKAGES_WITH_OWN_INDEX")
     # A requirements file loses each package's index, and a pylock.toml keeps its URL.
     # shellcheck disable=SC2046,SC2086 # one word per package
     if [ -n "$pinned" ]; then
@@ -116,8 +116,7 @@ install_with_uv() {
 }
 
 # Prints the packages in uv.lock that, on this platform, come from an index that `tool.uv.sources` names.
-list_packages_with_own_index() {
-    python -I -c 'import tomllib
+LIST_PACKAGES_WITH_OWN_INDEX='import tomllib
 from pip._vendor.packaging.markers import Marker
 packages = tomllib.load(open("uv.lock", "rb"))["package"]
 declared = [package.get("metadata", {}) for package in packages]
@@ -127,7 +126,6 @@ for package in packages:
     markers = package.get("resolution-markers", [])
     if package["source"].get("registry", "").rstrip("/") in indexes and (not markers or any(Marker(each).evaluate() for each in markers)):
         print(package["name"])'
-}
 
 # Debian's modules stay importable.
 create_virtual_environment() {

@@ -98,5 +98,5 @@ test("a folder is refused if it has no Dockerfile, exposes the stack file, or re
   assert.match((await read()).problems[0]!.cause, /Pulumi\.acme\.yaml/);
   write({ "shop/.dockerignore": "Pulumi.*" });
   assert.deepEqual((await read()).problems, []);
-  assert.match((await read("shop")).problems[0]!.hint!, /\.\/shop/);
+  assert.match((await read("shop")).problems[0]!.hint, /\.\/shop/);
 });

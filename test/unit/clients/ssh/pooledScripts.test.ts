@@ -11,7 +11,10 @@ test("a server is reached through another load balancer if its own is cut off fr
     new ssh2.Server({ hostKeys: [key.private] }, (client) => {
       client.on("error", () => undefined).on("authentication", (context) => context.accept());
       client.on("tcpip", (accept, reject) => {
-        if (!forwards) return reject();
+        if (!forwards) {
+          reject();
+          return;
+        }
         const channel = accept();
         channel.pipe(connect(port, "127.0.0.1").on("error", () => undefined)).pipe(channel);
       });

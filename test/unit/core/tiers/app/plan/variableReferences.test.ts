@@ -27,7 +27,11 @@ function planGroup(keys: RawStack, database: RawStack = {}) {
 /** Returns the variables that an application gets, and the text of the files that a preview shows. */
 function loadVariables(
   keys: RawStack,
-  { database = {}, token = { TOKEN } as Record<string, string>, previous = "" } = {},
+  {
+    database = {},
+    token = { TOKEN },
+    previous = "",
+  }: { database?: object; token?: Record<string, string>; previous?: string } = {},
 ) {
   const { plan } = planGroup(keys, database);
   const node = plan.appServers[0]!;
