@@ -27,6 +27,7 @@ import { checkFlavorsExist } from "./checks/flavors.ts";
 import { guardReplacements } from "./cloud/guardReplacements.ts";
 import { keepRetiredFlavors } from "./cloud/retiredFlavors.ts";
 import { watchSteps } from "./ending/runEnding.ts";
+import { trimStackTraces } from "./ending/trimStackTraces.ts";
 import { describePartialUpdate, limitClusterArgs } from "./limitToTargets.ts";
 import type { LoadedStack } from "./loadStack.ts";
 import type { RunOptions } from "./options.ts";
@@ -105,6 +106,8 @@ export function declareCluster(
     isProtected: options.isProtected,
   };
   const opts = { ...placeComponent(CLUSTER_TYPE, stack, options), transformations };
+  using cleanup = new DisposableStack();
+  cleanup.defer(trimStackTraces());
   const cluster = new Cluster("cluster", { ...args, ...limitClusterArgs(stack, args, options) }, opts);
   const { vips, urls, servers, listeners, ssh, quorumRisk } = describePlan(plan);
   const outputs = {

@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import Module, { createRequire } from "node:module";
 import { join } from "node:path";
+import { trimStackTraces } from "./ending/trimStackTraces.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -24,17 +25,4 @@ function loadOnFirstCall(file: string): void {
 loadOnFirstCall("runtime/closure/serializeClosure.js");
 loadOnFirstCall("runtime/closure/codePaths.js");
 
-const ROOT = new URL("..", import.meta.url).href;
-
-function isOwnFrame(frame: NodeJS.CallSite): boolean {
-  const file = frame.getFileName() ?? "";
-  return file.startsWith(ROOT) && !file.startsWith(`${ROOT}node_modules/`);
-}
-
-// The SDK records `new Error().stack` for every promise and resource. Apply source maps only to real errors.
-// Our own resources get no trace, because Pulumi would quote its source lines below the error of a failed step.
-const formatWithSourceMaps = Error.prepareStackTrace.bind(Error);
-Error.prepareStackTrace = (error, frames): unknown =>
-  error.constructor === Error && error.message === ""
-    ? ["Error", ...(frames.some(isOwnFrame) ? [] : frames.map(String))].join("\n    at ")
-    : formatWithSourceMaps(error, frames);
+trimStackTraces();
