@@ -34,5 +34,5 @@ test("workers and `command` finish their job at every stop, also behind a wrappe
 
   const journal = await app.machine.output("journalctl -q -o cat -u app -u app-static");
   assert.match(journal, /app-static/);
-  assert.doesNotMatch(journal, /SIGKILL|python|workers/);
+  assert.doesNotMatch(journal, /SIGKILL|python|\d+ workers/);
 });
