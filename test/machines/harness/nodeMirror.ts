@@ -49,7 +49,7 @@ export async function serveNodeMirror(machine: Machine): Promise<void> {
 }
 
 /** Starts the unit node-mirror again, after a test has stopped it. */
-export async function startNodeMirror(machine: Machine): Promise<void> {
-  await machine.output(`systemd-run -q --unit node-mirror python3 -m http.server -b 127.0.0.1 -d /node-mirror 8098
+export async function startNodeMirror(machine: Machine, folder = "/node-mirror"): Promise<void> {
+  await machine.output(`systemd-run -q --unit node-mirror python3 -m http.server -b 127.0.0.1 -d ${folder} 8098
     curl -fsS --retry 60 --retry-delay 1 --retry-connrefused -o /dev/null ${NODE_MIRROR}/index.json 2>&1`);
 }

@@ -90,6 +90,9 @@ test("with buildOnEachServer, a server takes the version from a peer's build ins
       `cd /srv/app; mkdir -m 755 releases/late; tar -xf current/.ha-cluster-source.tar -C releases/late`,
     );
   await startNodeMirror(site.apps[0]!);
+  // The second server's index would give it the older version.
+  await site.apps[1]!.output("mkdir /run/behind && ln -s /node-mirror/earlier /run/behind/dist");
+  await startNodeMirror(site.apps[1]!, "/run/behind");
   for (const app of site.apps) await app.output("/opt/ha-cluster/switch-release.sh --stage late");
   for (const app of site.apps) await app.output("/opt/ha-cluster/switch-release.sh --deploy late");
   assert.deepEqual(await readVersions(), [newer, newer]);
