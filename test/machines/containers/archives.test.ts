@@ -214,7 +214,7 @@ test("a folder that becomes shared keeps its files, sees a late mount, and can b
 test("a shared folder inside a writable one is a mount too, and nginx serves it", async () => {
   const dockerfile = describeShop(
     "v2",
-    "USER root\nRUN mkdir public/media && echo seed >public/media/seed.txt\nUSER shop",
+    "USER 0\nRUN mkdir public/media && echo seed >public/media/seed.txt\nUSER shop",
   );
   const keys = { static: { "/assets": "app/public" }, writable: ["app/public"], keepReleases: 2 };
   app.stack = { ...DEFAULT_HEALTH_CHECK, storage: { size: 1, datacenters: ["dc2", "dc3"] } };
