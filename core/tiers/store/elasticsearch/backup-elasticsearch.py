@@ -23,6 +23,8 @@ PREFIX = f"restored-{BESIDE}-" if BESIDE else ""
 NOT_COPIED = ("uuid", "history.uuid", "version.", "creation_date", "provided_name", "resize.", "shrink.", "verified_", "routing.allocation.", "blocks.read_only_allow_delete")
 # Until documents are loaded and compared, whatever the index or a template says.
 MEANWHILE = {"index.default_pipeline": "_none", "index.final_pipeline": "_none"}
+EXCLUDE_VECTORS = "index.mapping.exclude_source_vectors"
+FIRST_INDEX_VERSION_OF_9 = 9_000_000
 
 
 class Number(str):
@@ -56,25 +58,31 @@ def ask(method, path, body=None, seconds=600):
     return said
 
 
+def cluster_state(path):
+    """Elasticsearch 9 answers from the node's own copy, which is outdated if the node has no master."""
+    ask("GET", "_cluster/health?master_timeout=1s", seconds=5)
+    return ask("GET", f"_cluster/{path}?flat_settings=true&master_timeout=1s", seconds=5)
+
+
 def scratch_answers():
     ask("GET", "_cluster/health?wait_for_status=yellow", seconds=5)
 
 
 def writer():
     """Any node takes writes. One has to lead a restore, whoever becomes the master meanwhile."""
-    print(min(each["name"] for each in ask("GET", "_cluster/state/nodes?master_timeout=1s", seconds=5)["nodes"].values()))
+    print(min(each["name"] for each in cluster_state("state/nodes")["nodes"].values()))
 
 
 def state(wanted=None):
     key = "cluster.metadata.ha_cluster"
     if wanted is None:
-        print(ask("GET", "_cluster/settings?flat_settings=true&master_timeout=1s", seconds=5)["persistent"].get(key, "open"))
+        print(cluster_state("settings")["persistent"].get(key, "open"))
     else:
         ask("PUT", "_cluster/settings", {"persistent": {key: wanted}})
 
 
 def data(_=None):
-    print(ask("GET", "_cluster/state/version?master_timeout=1s", seconds=5)["cluster_uuid"])
+    print(cluster_state("state/version")["cluster_uuid"])
 
 
 def is_copy(index):
@@ -108,7 +116,7 @@ def indices():
             return False
         settings, source = described[each["name"]]["settings"], described[each["name"]]["mappings"].get("_source", {})
         modes = {str(settings.get(f"index.{key}", "stored")).lower() for key in ("mode", "mapping.source.mode")}
-        return source.keys() <= {"enabled"} and source.get("enabled", True) and modes <= {"stored", "standard", "lookup"}
+        return source.keys() <= {"enabled"} and source.get("enabled", True) and modes <= {"stored", "standard", "lookup", "vectordb_document"}
 
     whole = {each["name"]: described[each["name"]] for each in own if is_whole(each)}
     return whole, {each.get("data_stream", each["name"]) for each in own if each["name"] not in whole}
@@ -123,6 +131,7 @@ def documents(name):
     ask("POST", f"{quote(name)}/_refresh")
     point = ask("POST", f"{quote(name)}/_pit?keep_alive={KEEP_ALIVE}")["id"]
     search = {"pit": {"id": point, "keep_alive": KEEP_ALIVE}, "sort": "_shard_doc", "version": True, "track_total_hits": False, "size": 1}
+    search["_source"] = {"exclude_vectors": False}
     settings = ask("GET", f"{quote(name)}/_settings?flat_settings=true")[name]["settings"]
     most = min(int(settings.get("index.max_result_window", 1000)), 1000)
     while hits := ask("POST", "_search?allow_partial_search_results=false", search)["hits"]["hits"]:
@@ -202,10 +211,48 @@ def need_room():
             sys.exit(f"{node['name']} has no room for a copy on its disk. Enlarge it, in a cloud with a larger stores.elasticsearch.flavor")
 
 
+def excludes_vectors(settings):
+    """Whether the index keeps vectors out of its stored _source, which is the default for one that Elasticsearch 9 created."""
+    return settings.get(EXCLUDE_VECTORS, str(int(settings["index.version.created"]) >= FIRST_INDEX_VERSION_OF_9)).lower() == "true"
+
+
+def vector_fields(mapping, path=""):
+    if mapping.get("type") in ("dense_vector", "sparse_vector", "rank_vectors"):
+        yield path
+    for name, field in mapping.get("properties", {}).items():
+        yield from vector_fields(field, f"{path}{name}.")
+
+
+def leaves(value, path=""):
+    if isinstance(value, (dict, list)):
+        for key, each in value.items() if isinstance(value, dict) else enumerate(value):
+            for position, field, leaf in leaves(each, f"{path}{key}." if isinstance(value, dict) else path):
+                yield f"{key}.{position}", field, leaf
+    elif value is not None:
+        yield "", path, value
+
+
+def create_sum(index):
+    """Elasticsearch rewrites a _source from which it excludes vectors: keys move, 1.10 becomes 1.1, and a vector is rounded
+    anew each time it is indexed. No checksum tolerates rounding, so only the sign of each dimension counts."""
+    vectors = tuple(vector_fields(index["mappings"]))
+
+    def normalize(document):
+        action, source = document.splitlines()
+        values = (f"{position}{leaf > 0 if field.startswith(vectors) and not isinstance(leaf, str) else leaf!r}" for position, field, leaf in leaves(json.loads(source)))
+        return action + json.dumps(sorted(values)).encode()
+
+    return Sum(normalize) if vectors and excludes_vectors(index["settings"]) else Sum()
+
+
 def load():
+    is_version_8 = any(node["version"].startswith("8.") for node in ask("GET", "_nodes?filter_path=nodes.*.version")["nodes"].values())
     for index, its in dumped():
-        name, wanted = index["name"], Sum()
+        name, wanted = index["name"], create_sum(index)
         settings = {key: value for key, value in index["settings"].items() if not key.removeprefix("index.").startswith(NOT_COPIED)}
+        # An index from 8.19 keeps its exact vectors in _source, as it does in a rolling upgrade.
+        if not is_version_8 and not excludes_vectors(index["settings"]):
+            settings[EXCLUDE_VECTORS] = "false"
         later = {key: settings.pop(key, None) for key in [*MEANWHILE, *(key for key in settings if key.startswith(("index.blocks.", "index.lifecycle.name")))]}
         create(name, {"settings": {**settings, **MEANWHILE}, "mappings": index["mappings"], "aliases": index["aliases"]})
         for batch in wanted.batches(its):

@@ -42,14 +42,15 @@ def name_copy(name, is_there):
 
 
 class Sum:
-    """Number and checksum of documents, whatever their order."""
+    """Number and checksum of documents, whatever their order. `normalize` removes what the store doesn't preserve."""
 
-    def __init__(self):
+    def __init__(self, normalize=bytes):
         self.count = self.sum = 0
+        self.normalize = normalize
 
     def add(self, document):
         self.count += 1
-        self.sum = (self.sum + int.from_bytes(hashlib.sha1(document).digest()[:8], "big")) % 2**64
+        self.sum = (self.sum + int.from_bytes(hashlib.sha1(self.normalize(document)).digest()[:8], "big")) % 2**64
 
     def batches(self, documents):
         """Of 4 MB and one more at most, which are added as they pass."""
@@ -65,7 +66,7 @@ class Sum:
             yield batch
 
     def compare(self, name, documents):
-        found = Sum()
+        found = Sum(self.normalize)
         for document in documents:
             found.add(document)
         if vars(found) != vars(self):
