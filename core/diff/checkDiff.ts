@@ -23,7 +23,7 @@ import { checkVrrpPasswordRotation } from "../tiers/balancer/diff/vrrpChanges.ts
 import {
   checkStoresCanRotatePasswords,
   checkStoreRemoval,
-  checkStoreDowngrades,
+  checkStoreVersions,
   checkStoreRecreation,
   checkStoreRestarts,
 } from "../tiers/store/diff/storeChanges.ts";
@@ -88,7 +88,7 @@ export function checkDiff(
     ...checkTlsChange(plan, deployed, change, deployedDatabaseTls),
     ...checkStoreRecreation(change),
     ...checkStoresCanRotatePasswords(plan, change, deployed),
-    ...firstProblemPerPath(checkStoreDowngrades(plan, deployed)),
+    ...firstProblemPerPath(checkStoreVersions(plan, deployed)),
     ...firstProblemPerPath(checkStoreRestarts(change, deployed)),
     ...checkServiceContinuity(plan, deployed, change),
     ...checkVrrpTransition(plan, deployed, change),

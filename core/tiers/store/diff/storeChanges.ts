@@ -5,7 +5,7 @@ import { getStoreNameOfServer, getStoreDefinition, storeEnvironmentVariableName 
 import type { Change } from "../../../diff/change.ts";
 import type { Deployed } from "../../../state/deployed.ts";
 import { listPossiblyDeployedConfigs } from "../../../state/listPossiblyDeployedConfigs.ts";
-import type { VendorSettings } from "../vendor.ts";
+import { resolveVersion, type VendorSettings } from "../vendor.ts";
 import { bundleFiles, changedFiles } from "../../../push/render/bundle.ts";
 import { renderStoreConfigFiles } from "../render/storeFiles.ts";
 import { ServerConfig } from "../../../state/ServerFiles.ts";
@@ -101,20 +101,30 @@ export function checkStoresCanRotatePasswords(
 }
 
 /**
- * Refuses an older software version for a data store. This includes recreated servers, which could neither join newer
- * peers nor load their data.
+ * Refuses an upgrade that cannot be undone unless the stack file names its version, and refuses a downgrade. This
+ * includes recreated servers, which could neither join newer peers nor load their data.
  */
-export function checkStoreDowngrades({ stores }: Plan, { servers, configs }: Deployed): Problem[] {
+export function checkStoreVersions({ stores }: Plan, { servers, configs }: Deployed): Problem[] {
   return stores.flatMap(({ store, settings }) => {
     const { vendorAptRepository: vendor, title } = getStoreDefinition(store);
     if (vendor?.forbidsDowngrade !== true) return [];
-    const { version } = settings as VendorSettings;
-    const newest = [version, ...servers.flatMap(({ id }) => configs[id]?.pinnedPackages[vendor.package] ?? [])]
-      .sort(new Intl.Collator("en", { numeric: true }).compare)
-      .at(-1)!;
-    if (newest === version) return [];
+    const path = `stores.${store}.version`;
+    const version = resolveVersion(vendor, settings as VendorSettings);
+    const collator = new Intl.Collator("en", { numeric: true });
+    const newest = servers
+      .flatMap(({ id }) => configs[id]?.pinnedPackages[vendor.package] ?? [])
+      .sort(collator.compare)
+      .at(-1);
+    if (newest === undefined || newest === version) return [];
+    if ((settings as VendorSettings).version === undefined)
+      return {
+        path,
+        cause: `is not set, and the default ${version} would replace the deployed ${title} ${newest}`,
+        hint: `set it to ${newest} to keep that version, or to a higher one to upgrade`,
+      };
+    if (collator.compare(version, newest) > 0) return [];
     return {
-      path: `stores.${store}.version`,
+      path,
       cause: `is ${version}, but a server has ${newest}, and ${title} cannot open data written by a newer version`,
       hint: `set it to ${newest} or higher`,
     };

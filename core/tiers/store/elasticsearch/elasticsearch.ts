@@ -5,6 +5,7 @@ import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_S
 import { type VendorRepository, buildAptRepositorySchemaFields } from "../vendor.ts";
 import { STORE_BACKUP_SCHEMA_FIELDS } from "../backup.ts";
 
+const DEFAULT_VERSION = "9.5.0";
 const PORT = 9200;
 const TRANSPORT_PORT = 9300;
 const CONFIG_DIRECTORY = "/etc/elasticsearch-ha-cluster";
@@ -14,9 +15,15 @@ const PEER_USER_BASE64_PREFIX = Buffer.from("peer-").toString("base64").slice(0,
 
 const ELASTICSEARCH_APT_REPOSITORY: VendorRepository = {
   package: "elasticsearch",
-  url: "https://artifacts.elastic.co/packages/8.x/apt",
+  url: "https://artifacts.elastic.co/packages/MAJOR.x/apt",
   suite: "stable",
-  versions: { pattern: /^8\.19\.(0|[1-9]\d*)$/, description: "a version of Elasticsearch 8.19", example: "8.19.21" },
+  versions: {
+    pattern: /^(8\.19|9\.([5-9]|[1-9]\d))\.(0|[1-9]\d*)$/,
+    description: "a version of Elasticsearch 8.19, or of 9.5 or a later 9.x",
+    limits: "`8.19.N`, or `9.M.N` from 9.5",
+    example: DEFAULT_VERSION,
+  },
+  defaultVersion: DEFAULT_VERSION,
   keyUrl: "https://artifacts.elastic.co/GPG-KEY-elasticsearch",
   forbidsDowngrade: true,
 };

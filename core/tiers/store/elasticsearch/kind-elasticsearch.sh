@@ -53,6 +53,32 @@ elasticsearch_rejects_login() {
     elasticsearch_request_as app CLIENT_PASSWORD "$(store_setting NODE)" '_cluster/state/version?local=true' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
 }
 
+# elasticsearch_protocol_version JAR SERIES: prints the newest transport version of a series, such as 8.19, that the
+# server's JAR knows. Prints nothing if the JAR doesn't record it.
+elasticsearch_protocol_version() {
+    python3 -c 'import sys, zipfile; print(zipfile.ZipFile(sys.argv[1]).read(sys.argv[2]).decode())' \
+        "$1" "transport/upper_bounds/$2.csv" 2>/dev/null | sed -n 's/^[^#]*,//p'
+}
+
+# Elastic maintains several series at once, so a higher version may be an earlier release that doesn't know the
+# installed one's protocol. Elasticsearch only logs a warning then, when the upgrade can no longer be undone.
+elasticsearch_check_upgrade() {
+    local installed series archives spoken known
+    installed=$(package_version elasticsearch)
+    series=${installed%.*}
+    [ "${1%.*}" != "$series" ] || return 0
+    dpkg --compare-versions "$installed" ge 8.19 || [ "${1%.*}" = 8.19 ] ||
+        fail "Cannot upgrade Elasticsearch from $installed to $1, which needs the data of 8.19 or later. First set $(store_version_key) to a version of 8.19."
+    eval "$(apt-config shell archives Dir::Cache::archives/d)"
+    dpkg-deb --fsys-tarfile "$archives/elasticsearch_$1_"*.deb |
+        tar -xO --wildcards '*usr/share/elasticsearch/lib/elasticsearch-[0-9]*.jar' >"$INCOMING/server.jar" || :
+    spoken=$(elasticsearch_protocol_version /usr/share/elasticsearch/lib/elasticsearch-[0-9]*.jar "$series")
+    known=$(elasticsearch_protocol_version "$INCOMING/server.jar" "$series")
+    rm "$INCOMING/server.jar"
+    [ -z "$known" ] || [ "${spoken:-0}" -le "$known" ] ||
+        fail "Cannot upgrade Elasticsearch from $installed to $1, which was released earlier and doesn't know its protocol. Set $(store_version_key) to a version that was released after $installed."
+}
+
 elasticsearch_prepare_startup() {
     store_require_peer_or_bootstrap
     if store_should_bootstrap; then echo FOUNDS=yes >"$ELASTICSEARCH_BOOTSTRAP_ENV"; else rm -f "$ELASTICSEARCH_BOOTSTRAP_ENV"; fi

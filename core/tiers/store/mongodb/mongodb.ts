@@ -12,7 +12,12 @@ const MONGODB_APT_REPOSITORY: VendorRepository = {
   package: "mongodb-org-server",
   url: "https://repo.mongodb.org/apt/debian",
   suite: "bookworm/mongodb-org/8.0",
-  versions: { pattern: /^8\.0\.(0|[1-9]\d*)$/, description: "a version of MongoDB 8.0", example: "8.0.23" },
+  versions: {
+    pattern: /^8\.0\.(0|[1-9]\d*)$/,
+    description: "a version of MongoDB 8.0",
+    limits: "`8.0.N`",
+    example: "8.0.23",
+  },
   keyUrl: "https://pgp.mongodb.com/server-8.0.asc",
   forbidsDowngrade: false,
 };

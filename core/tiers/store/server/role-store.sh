@@ -3,6 +3,7 @@
 #   NAME_node_problem ADDRESS    prints why the server at ADDRESS is unhealthy, or nothing if it is healthy. The line
 #                                ends with STORE_SYNCING_SUFFIX if the server only needs more time
 # These hooks are optional:
+#   NAME_check_upgrade VERSION   fails if the installed package cannot be replaced by VERSION, which is downloaded
 #   NAME_prepare_startup         runs before the units start. A new server joins its peers, or bootstraps the store if
 #                                the file STORE_BOOTSTRAP_PERMIT exists
 #   NAME_is_member ADDRESS       whether that server belongs to a bootstrapped store; see store_should_bootstrap
@@ -151,6 +152,7 @@ store_pre_install() {
             fail "Cannot downgrade $package from $(package_version "$package"): older versions cannot read its data. Set $(store_version_key) to the installed version."
     done
     download_pinned_packages "$INCOMING/files$VERSIONS"
+    if has_package_version_changes; then call_store_hook check_upgrade "$(cut -d ' ' -f 2 "$INCOMING/packages")"; fi
     for path in $(store_setting RESTARTS_FOR); do
         if grep -q " $path\$" "$INCOMING/changes" && store_is_in_service; then
             store_require_safe_to_stop

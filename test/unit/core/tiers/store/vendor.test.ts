@@ -26,17 +26,17 @@ for (const name of ["elasticsearch", "mongodb"])
   describe(name, () => {
     const problems = (raw: RawStack) => validateAndPlan(raw, "dev", new Date()).problems;
     const paths = (raw: RawStack): string[] => problems(raw).map(({ path }) => path.replace(`stores.${name}.`, ""));
-    const newer = `${minimalStoreConfig(name)["version"]!}0`;
+    const newer = minimalStoreConfig(name)["version"]!.replace(/\d+$/, "99");
 
-    test("requires a version and a repository key, and the error links to the key", () => {
+    test("requires a repository key, and a version if there is no default, and the error links to the key", () => {
       const bare = dualStack({ stores: { [name]: {} } });
-      assert.deepEqual(paths(bare).sort(), ["repositoryKey", "version"]);
+      assert.deepEqual(paths(bare).sort(), name === "mongodb" ? ["repositoryKey", "version"] : ["repositoryKey"]);
       assert.match(formatProblems(problems(bare), "test"), /signs the repository \(https:/);
     });
 
     test("refuses injected lines, unsupported versions and embedded secrets without echoing the secret", () => {
       const bad: Record<string, unknown[]> = {
-        version: ["9.0.1", `${newer}\n`, `${newer} hunter2`, `1${newer}`, 8],
+        version: ["8.18.8", "9.0.1", "9.4.2", "10.0.0", `${newer}\n`, `${newer} hunter2`, `1${newer}`, 8],
         repository: ["https://me:hunter2@example.com/apt", "ftp://example.com", "https://example.com\nTrusted: yes"],
         repositoryKey: [
           "hunter2",
@@ -149,6 +149,47 @@ testRefusedChange(
   /a server has 8.19.10/,
   /set it to 8.19.10 or higher/,
 );
+
+testRefusedChange(
+  "downgrading Elasticsearch from 9 to 8.19 is refused",
+  { before: stackWithStore("elasticsearch"), now: stackWithStore("elasticsearch", { version: "8.19.21" }) },
+  "stores.elasticsearch.version",
+  /a server has 9\./,
+  /or higher/,
+);
+
+const DEFAULT_ELASTICSEARCH = dualStack({ stores: { elasticsearch: { repositoryKey: PUBLIC_KEY } } });
+
+testRefusedChange(
+  "the default version does not upgrade a deployed Elasticsearch",
+  { before: stackWithStore("elasticsearch", { version: "8.19.21" }), now: DEFAULT_ELASTICSEARCH },
+  "stores.elasticsearch.version",
+  /is not set/,
+  /set it to 8.19.21 to keep/,
+);
+
+test("Elasticsearch 9 is accepted as the default of a new store, in later runs, and as an upgrade that the stack file names", () => {
+  for (const [before, now] of [
+    [dualStack(), DEFAULT_ELASTICSEARCH],
+    [DEFAULT_ELASTICSEARCH, DEFAULT_ELASTICSEARCH],
+    [stackWithStore("elasticsearch", { version: "8.19.21" }), stackWithStore("elasticsearch", { version: "9.10.0" })],
+  ] as const)
+    assert.deepEqual(findChangeProblems({ before, now }), []);
+});
+
+test("Elasticsearch comes from the vendor's repository for its major version, unless the stack file names a mirror", () => {
+  const render = (raw: RawStack) => renderConfigTextByServer(createPlan(specOf(raw)), SAMPLES)["elasticsearch-dc1"]!;
+  assert.match(render(DEFAULT_ELASTICSEARCH), /^elasticsearch 9\.\d+\.\d+$/m);
+  assert.match(render(DEFAULT_ELASTICSEARCH), /^URIs: https:\/\/artifacts.elastic.co\/packages\/9.x\/apt$/m);
+  assert.match(
+    render(stackWithStore("elasticsearch", { version: "8.19.21" })),
+    /^URIs: https:\/\/artifacts.elastic.co\/packages\/8.x\/apt$/m,
+  );
+  assert.match(
+    render(stackWithStore("elasticsearch", { repository: "http://example.com" })),
+    /^URIs: http:\/\/example.com$/m,
+  );
+});
 
 test("Elasticsearch refuses exactly the downgrades, while MongoDB allows patch version changes in both directions", async () => {
   const refused = (name: string, from: string, to: string): boolean =>
