@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { buildLabClientCommand } from "../../../dev/harness/lab/lab.ts";
 import { countLostWrites } from "../../support/monitors/writes.ts";
-import { serveRepository } from "../../support/vendor-packages/repository.ts";
+import { ELASTICSEARCH_8, serveRepository } from "../../support/vendor-packages/repository.ts";
 import { appShellIn } from "../harness/application.ts";
 import { snapshotServers } from "../harness/deployedResources.ts";
 import { removeLeftovers } from "../harness/leftovers.ts";
@@ -31,6 +31,7 @@ describe(`a cluster with PostgreSQL and ${STORES.join(", ")} that 0.3.0 built`, 
       t.after(close);
       file.set(`stores.${name}`, { ...keys, ...relaxedTimers({ downAfter: 15_000 }) });
     }
+    file.set("stores.elasticsearch.version", ELASTICSEARCH_8);
     await (await openTestStack(file, folder, checkout)).up();
     const built = await snapshotServers();
     const checksums = await readSecretChecksums();

@@ -48,6 +48,7 @@ export function setUpVendorStore(name: VendorStoreName, keys: object = {}) {
 
   return {
     store: () => store,
+    upgrade,
 
     /** @param reads checks whether an application can log in with that password version */
     testMaintenance: (reads: (version: number) => Promise<boolean>): void => {

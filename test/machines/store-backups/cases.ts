@@ -34,6 +34,8 @@ interface StoreTestData {
   corruptingPatch: string;
   /** Also tests the expiry of backups. All stores share that code, so only the fastest store sets this. */
   testsExpiry?: boolean;
+  /** Registers tests that run once the first backup exists. They must leave the data as it was. */
+  afterFirstBackup?: () => void;
 }
 
 /**
@@ -51,6 +53,7 @@ export function registerStoreBackupTests(
     expectedCounts,
     corruptingPatch,
     testsExpiry = false,
+    afterFirstBackup,
   }: StoreTestData,
 ) {
   const backupFixture = new BackupHostFixture();
@@ -87,11 +90,9 @@ export function registerStoreBackupTests(
     return output.join("\n");
   }
 
-  async function withCorruptingLoader(action: () => Promise<unknown>): Promise<void> {
+  async function withCorruptingLoader(action: () => Promise<unknown>, patch = corruptingPatch): Promise<void> {
     const script = `/opt/ha-cluster/backup-${store().name}.py`;
-    await runOnAllServers(
-      `cp ${script} /root/good && sed -i '${corruptingPatch}' ${script} && ! cmp -s ${script} /root/good`,
-    );
+    await runOnAllServers(`cp ${script} /root/good && sed -i '${patch}' ${script} && ! cmp -s ${script} /root/good`);
     await action().finally(() => runOnAllServers(`cp /root/good ${script}`));
   }
 
@@ -134,6 +135,8 @@ export function registerStoreBackupTests(
     assert.match(await runBackupCommand(requireNodeWithRole("writer", found), "look"), /^newest \d{10}$/m);
     assert.match(await runBackupCommand(requireNodeWithRole("taker", found), "look"), /^tested \d{10}$/m);
   });
+
+  afterFirstBackup?.();
 
   test("`check` loads a backup into a scratch instance, and cleans up", async (t) => {
     const output = await runBackupCommand(requireNodeWithRole("taker", await nodes()), `check ${id}`);
@@ -291,6 +294,7 @@ export function registerStoreBackupTests(
     nodes,
     restored: restore,
     machine,
+    withCorruptingLoader,
     takeBackup: async () => runBackupCommand(requireNodeWithRole("taker", await nodes()), "now"),
   };
 }

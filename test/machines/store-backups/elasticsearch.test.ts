@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { requireNodeWithRole, runBackupCommand } from "../../../commands/backup/nodes.ts";
 import { queryElasticsearch } from "../../support/vendor-packages/queries.ts";
+import { ELASTICSEARCH_8, VERSIONS } from "../../support/vendor-packages/repository.ts";
 import { registerStoreBackupTests } from "./cases.ts";
 import { parseBackupId } from "../backups/backupSite.ts";
 import { assertDone } from "../harness/databases.ts";
+import { ALL_SERVERS } from "../harness/stores.ts";
 import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
-const { store } = setUpVendorStore("elasticsearch", { downAfter: 10_000 });
+/** The first backup is taken and test-restored on 8.19. The later tests restore it on 9. */
+const { store } = setUpVendorStore("elasticsearch", { version: ELASTICSEARCH_8, downAfter: 10_000 });
 
 async function requestOk(request: string, body?: object): Promise<string> {
   const said = await queryElasticsearch(store().runAsClient, request, body);
@@ -14,7 +18,78 @@ async function requestOk(request: string, body?: object): Promise<string> {
   return said.slice(0, -4);
 }
 
+const buildVector = (seed: number, length: number) => Array.from({ length }, (_, at) => Math.sin(seed * 1000 + at + 1));
+
+async function insertVectors(index: string, settings: object = {}): Promise<void> {
+  // Documents from before a vector field was mapped are stored as they were sent.
+  await requestOk(`PUT /${index}`, { settings });
+  await store().runAsClient(
+    `curl -fsS --json '{"n":5000,"price":1.10,"dense":null}' $ELASTICSEARCH_USER:$ELASTICSEARCH_PASSWORD@$ELASTICSEARCH_HOST:$ELASTICSEARCH_PORT/${index}/_doc/early`,
+  );
+  const dense = { type: "dense_vector", dims: 384 };
+  const parts = { type: "nested", properties: { dense: { ...dense, dims: 3 } } };
+  await requestOk(`PUT /${index}/_mapping`, { properties: { dense, sparse: { type: "sparse_vector" }, parts } });
+  for (let n = 5001; n <= 5010; n++)
+    await requestOk(`PUT /${index}/_doc/${n}?refresh=true`, {
+      n,
+      dense: buildVector(n, 384),
+      sparse: { word: n / 7 },
+      parts: [{ dense: buildVector(n, 3) }, { title: "no vector" }],
+    });
+}
+
+async function readAllData(): Promise<string> {
+  await requestOk("POST /_refresh");
+  const all = { size: 5000, version: true, sort: { n: { unmapped_type: "long" } }, docvalue_fields: ["code"] };
+  const indices = await requestOk("GET /*?filter_path=-**.uuid,-**.creation_date,-**.index.version,-**.index.mapping");
+  return JSON.stringify([indices, JSON.parse(await requestOk("POST /_search?filter_path=hits", all))], undefined, 1);
+}
+
+function testVersion9(): void {
+  test("an upgrade to 9 keeps all data", async () => {
+    const before = await readAllData();
+    store().keys = { ...store().keys, version: VERSIONS.elasticsearch[0] };
+    for (const at of ALL_SERVERS) {
+      assertDone(await store().push(at));
+      await store().servers[at]!.output("systemctl stop 'ha-cluster-backup.*'");
+    }
+    await store().waitForWriter();
+    assert.equal(await readAllData(), before);
+  });
+
+  test("a backup has the vectors that 9 leaves out of _source, and a restore notices if they are lost", async () => {
+    const indices = { embeddings: {}, vectordb: { "index.mode": "vectordb_document" } };
+    for (const [index, settings] of Object.entries(indices)) await insertVectors(index, settings);
+    const id = parseBackupId(await takeBackup());
+    for (const index of Object.keys(indices)) await requestOk(`DELETE /${index}`);
+    await assert.rejects(
+      withCorruptingLoader(
+        async () => runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`),
+        String.raw`s/b"".join(batch)/re.sub(rb"(dense.:)\\[.*?]", rb"\\1null", &)/`,
+      ),
+      /embeddings differs from the backup/,
+    );
+    await restore(id);
+    await store().waitForWriter();
+    for (const index of Object.keys(indices)) {
+      const knn = { field: "dense", query_vector: buildVector(5007, 384), k: 1 };
+      assert.doesNotMatch(await requestOk(`POST /${index}/_search`, { knn }), /dense/);
+      const found = await requestOk(`POST /${index}/_search`, { knn, _source: { exclude_vectors: false } });
+      type Source = { dense: number[]; sparse: { word: number }; parts: { dense: number[] }[] };
+      const { dense, sparse, parts } = (JSON.parse(found) as { hits: { hits: { _source: Source }[] } }).hits.hits[0]!
+        ._source;
+      const restored = [...dense, ...parts[0]!.dense, sparse.word];
+      // Elasticsearch stores sparse vectors, and all those of a vectordb_document index, with about 8 bits of precision.
+      for (const [at, value] of [...knn.query_vector, ...buildVector(5007, 3), 5007 / 7].entries())
+        assert.ok(Math.abs(restored[at]! / value - 1) < 0.02, `${index}: ${restored[at]} instead of ${value}`);
+      await requestOk(`DELETE /${index}`);
+    }
+  });
+}
+
 const {
+  nodes,
+  withCorruptingLoader,
   kept: backupFixture,
   restored: restore,
   takeBackup,
@@ -34,18 +109,15 @@ const {
     await requestOk("PUT /archive/_doc/1", { n: -1 });
     await requestOk("PUT /archive/_settings", { "index.blocks.read_only": true, "index.default_pipeline": "gone" });
     await requestOk("PUT /none");
+    await insertVectors("vectors");
     await requestOk("PUT /_index_template/others", { index_patterns: "*-orders", template: { aliases } });
   },
   modifyData: async () => {
     for (const path of ["/orders/_doc/7", "/none"]) await requestOk(`DELETE ${path}`);
     await requestOk("PUT /later/_doc/1", { n: -2 });
   },
-  readAllData: async () => {
-    await requestOk("POST /_refresh");
-    const all = { size: 5000, version: true, sort: { n: { unmapped_type: "long" } }, docvalue_fields: ["code"] };
-    const indices = await requestOk("GET /*?filter_path=-**.uuid,-**.creation_date");
-    return JSON.stringify([indices, JSON.parse(await requestOk("POST /_search?filter_path=hits", all))], undefined, 1);
-  },
+  readAllData,
+  afterFirstBackup: testVersion9,
   verifyAndDeleteCopy: async (id) => {
     await requestOk(`GET /restored-${id}-orders/_doc/7`);
     for (const where of ["*", "few"]) assert.match(await requestOk(`GET /${where}/_count?q=n:3`), /"count":1,/);
@@ -54,7 +126,7 @@ const {
       await backupFixture.restic(`dump ${parseBackupId(await takeBackup())} /elasticsearch.ndjson`),
     ).stdout;
     assert.deepEqual(dump.match(/(?<="name":"restored-\w+-)\w+/g), ["archive"]);
-    for (const name of ["orders", "archive", "none"]) await requestOk(`DELETE /restored-${id}-${name}`);
+    for (const name of ["orders", "archive", "none", "vectors"]) await requestOk(`DELETE /restored-${id}-${name}`);
   },
   expectedCounts: /^ +3001 documents +\w{16} +orders$/m,
   corruptingPatch: 's/b"".join(batch)/&.replace(b"1.10", b"1.1")/',

@@ -2,18 +2,66 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deriveUserNameFromPassword } from "../../../core/tiers/store/store.ts";
 import { queryElasticsearch } from "../../support/vendor-packages/queries.ts";
+import { ELASTICSEARCH_8, VERSIONS } from "../../support/vendor-packages/repository.ts";
 import { storeFaults } from "../harness/store-faults.ts";
 import { TEST_SECRETS } from "../harness/stores.ts";
 import { setUpVendorStore } from "../harness/vendor-stores.ts";
 
 /** `downAfter` is long because three Elasticsearch nodes start on two cores. */
-const { store, testMaintenance } = setUpVendorStore("elasticsearch", { downAfter: 10_000 });
+const { store, upgrade, testMaintenance } = setUpVendorStore("elasticsearch", {
+  version: ELASTICSEARCH_8,
+  downAfter: 10_000,
+});
 const sendRequest = (request: string, body?: object, version?: number) =>
   queryElasticsearch(store().runAsClient, request, body, version);
 const hasTestDocument = async (version?: number) =>
   (await sendRequest("GET /things/_search?q=is:kept", undefined, version)).includes('"_id":"first"');
 const warnings = async () =>
   (await Promise.all(store().servers.map((each) => each.output("/opt/ha-cluster/store-warnings.sh")))).join("");
+
+test("an upgrade to 9 from an older 8.x, or from a later release of 8.19, is refused without changes", async () => {
+  const [good, server] = [store().keys, store().servers[0]!];
+  const inspect = () => server.output("systemctl show -p MainPID elasticsearch; cat /etc/ha-cluster/packages");
+  const before = await inspect();
+  const jar = `/usr/share/elasticsearch/lib/elasticsearch-${ELASTICSEARCH_8}.jar`;
+  const status = "/var/lib/dpkg/status";
+  for (const [path, replacement, cause] of [
+    [
+      status,
+      `sed 's/^Version: ${ELASTICSEARCH_8}$/Version: 8.18.8/' ${status}.real >${status}`,
+      /from 8\.18\.8 .* 8\.19/,
+    ],
+    [
+      jar,
+      `python3 -c 'import zipfile; zipfile.ZipFile("${jar}", "w").writestr("transport/upper_bounds/8.19.csv", "later,8841999")'`,
+      /released earlier/,
+    ],
+  ] as const) {
+    await server.output(`mv ${path} ${path}.real && ${replacement}`);
+    store().keys = { ...good, version: VERSIONS.elasticsearch[0] };
+    const { stderr } = await store().push(0);
+    store().keys = good;
+    await server.output(`mv ${path}.real ${path}`);
+    assert.match(stderr, /refused, nothing was touched/);
+    assert.match(stderr, cause);
+  }
+  assert.equal(await inspect(), before);
+});
+
+test("a rolling upgrade from 8.19 to 9 keeps the data and loses no write, and a downgrade is refused", async (t) => {
+  await store().waitForWriter();
+  assert.match(await sendRequest("PUT /older/_doc/1?refresh=true", { is: "kept" }), /201$/);
+  await upgrade(t, VERSIONS.elasticsearch[0]);
+  await store().waitForWriter();
+  assert.match(await sendRequest("GET /_cat/nodes?h=version"), /^(9\.\S+\n){3}\n200$/);
+  assert.match(await sendRequest("GET /_cluster/health?wait_for_status=green"), /200$/);
+  assert.match(await sendRequest("GET /older/_count?q=is:kept"), /"count":1,/);
+  const good = store().keys;
+  store().keys = { ...good, version: ELASTICSEARCH_8 };
+  const { stderr } = await store().push(0);
+  store().keys = good;
+  assert.match(stderr, /Cannot downgrade[^]*refused, nothing was touched/);
+});
 
 test("the application can access only indices, anonymous clients are rejected, and the heap is at most half of the memory", async () => {
   await store().waitForWriter();
@@ -77,10 +125,10 @@ test("a rollback keeps a newer version that has already started, and a later dow
   const [good, server] = [store().keys, store().servers[2]!];
   const kind = "/opt/ha-cluster/kind-elasticsearch.sh";
   await server.output(`echo 'elasticsearch_apply_cluster_settings() { [ -n "$ROLLING_BACK" ]; }' >>${kind}`);
-  store().keys = { ...good, version: "8.19.21" };
+  store().keys = { ...good, version: VERSIONS.elasticsearch[1] };
   assert.match((await store().push(2)).stderr, /The previous files were restored and applied/);
   await server.output(`sed -i '$d' ${kind}`);
-  assert.equal(await server.output("dpkg-query -W -f='${Version}' elasticsearch"), "8.19.21");
+  assert.equal(await server.output("dpkg-query -W -f='${Version}' elasticsearch"), VERSIONS.elasticsearch[1]);
   store().keys = { ...good, downAfter: 9000 };
   assert.match(
     (await store().push(2)).stderr,

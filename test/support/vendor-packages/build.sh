@@ -43,14 +43,15 @@ mongodb() {
     for version in 8.0.{22..25}; do build_package mongodb-org-server "$version" mongodb; done
 }
 
-# Uses Elastic's plugin test distribution, which has the security module but few others. It runs on the system's Java.
+# Uses Elastic's plugin test distribution, which has the security module but few others. It runs on the system's Java,
+# which for Elasticsearch 9 must be Debian 13's. The 8.19 build must be one that the 9 build can upgrade.
 elasticsearch() {
     suite=stable
     install_if_missing mvn maven
     install_if_missing unzip unzip
     install_if_missing gcc gcc libc6-dev
     local home=$tree/usr/share/elasticsearch
-    for version in 8.19.20 8.19.21; do
+    for version in 8.19.20 9.5.0; do
         mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy -DoutputDirectory="$work" \
             "-Dartifact=org.elasticsearch.distribution.integ-test-zip:elasticsearch:$version:zip"
         unzip -q "elasticsearch-$version.zip"
@@ -71,7 +72,7 @@ elasticsearch() {
         build_package elasticsearch $version elasticsearch
     done
     # Repackage the last build under higher versions: downgrades are impossible, so each upgrade test needs a new one.
-    for version in 8.19.22 8.19.23; do build_package elasticsearch $version elasticsearch; done
+    for version in 9.5.1 9.5.2; do build_package elasticsearch $version elasticsearch; done
 }
 
 sign_repository() {

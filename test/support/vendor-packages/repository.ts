@@ -7,12 +7,14 @@ import { until } from "../../../clients/process/poll.ts";
 /** The package versions that build.sh provides for each store, oldest first. */
 export const VERSIONS = {
   mongodb: ["8.0.22", "8.0.23", "8.0.24", "8.0.25"],
-  elasticsearch: ["8.19.20", "8.19.21", "8.19.22", "8.19.23"],
+  elasticsearch: ["9.5.0", "9.5.1", "9.5.2"],
 } as const;
+/** build.sh also provides this version, for the tests that upgrade from it. */
+export const ELASTICSEARCH_8 = "8.19.20";
 export type VendorStoreName = keyof typeof VERSIONS;
 
 export interface Repository {
-  /** The stack file settings that install the oldest version from this repository. */
+  /** The stack file settings that install the first of `VERSIONS` from this repository. */
   keys: { version: string; repository: string; repositoryKey: string };
   close: () => void;
 }
