@@ -15,6 +15,7 @@ import { BACKUP_SETTINGS_FILE, renderBackupSecretFiles } from "../../../core/tie
 import { renderStoreSecretFiles } from "../../../core/tiers/store/render/storeFiles.ts";
 import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
 import { assertDone, assertRefused } from "../harness/databases.ts";
+import type { Machine } from "../harness/machine.ts";
 import { ALL_SERVERS, type StoreServers, TEST_SECRETS } from "../harness/stores.ts";
 import { BackupHostFixture, PASSWORD, REPOSITORY } from "../backups/backupHost.ts";
 import { daysAgo, parseBackupId } from "../backups/backupSite.ts";
@@ -61,9 +62,10 @@ export function registerStoreBackupTests(
   const runOnAllServers = (script: string) => Promise.all(store().servers.map((each) => each.output(script)));
   const machine = ({ name }: Pick<BackupNode, "name">) => store().servers.find((each) => each.name === name)!;
   // The test restore starts another Elasticsearch at low priority, which takes minutes beside other tests.
+  const runSlowScript = (server: Machine, script: string) => server.run(script, "", undefined, 600);
   const runScheduledBackups = async () => {
     const script = "systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed";
-    const results = await Promise.all(store().servers.map((each) => each.run(script, "", undefined, 600)));
+    const results = await Promise.all(store().servers.map((each) => runSlowScript(each, script)));
     return results.map(({ text }) => text).join("");
   };
   const readWhenServing = () => store().waitForWriter().then(readAllData);
@@ -72,7 +74,8 @@ export function registerStoreBackupTests(
     const text = `ENGINE=${store().name}\n`;
     const files = [{ path: BACKUP_SETTINGS_FILE, mode: "0644", owner: "root:root", text, part: "config" as const }];
     const all = servers.map(({ name }) => ({ name, role: "store" as const, files }));
-    const find = () => queryBackupNodes({ run: (name, script) => machine({ name }).run(script) }, all, store().name);
+    const run = (name: string, script: string) => runSlowScript(machine({ name }), script);
+    const find = () => queryBackupNodes({ run }, all, store().name);
     const hasWriterAndBackupNode = ({ reachable }: BackupNodes) =>
       reachable.filter(({ flags }) => /writer|taker/.test(flags.join())).length === 2;
     return until("a writer and a separate backup node", find, hasWriterAndBackupNode, { seconds: 180 });
