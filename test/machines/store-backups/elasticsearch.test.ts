@@ -45,7 +45,7 @@ async function readAllData(): Promise<string> {
   return JSON.stringify([indices, JSON.parse(await requestOk("POST /_search?filter_path=hits", all))], undefined, 1);
 }
 
-function testVersion9(): void {
+function testUpgrade(): void {
   test("an upgrade to 9 keeps all data", async () => {
     const before = await readAllData();
     store().keys = { ...store().keys, version: VERSIONS.elasticsearch[0] };
@@ -55,35 +55,6 @@ function testVersion9(): void {
     }
     await store().waitForWriter();
     assert.equal(await readAllData(), before);
-  });
-
-  test("a backup has the vectors that 9 leaves out of _source, and a restore notices if they are lost", async () => {
-    const indices = { embeddings: {}, vectordb: { "index.mode": "vectordb_document" } };
-    for (const [index, settings] of Object.entries(indices)) await insertVectors(index, settings);
-    const id = parseBackupId(await takeBackup());
-    for (const index of Object.keys(indices)) await requestOk(`DELETE /${index}`);
-    await assert.rejects(
-      withCorruptingLoader(
-        async () => runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`),
-        String.raw`s/b"".join(batch)/re.sub(rb"(dense.:)\\[.*?]", rb"\\1null", &)/`,
-      ),
-      /embeddings differs from the backup/,
-    );
-    await restore(id);
-    await store().waitForWriter();
-    for (const index of Object.keys(indices)) {
-      const knn = { field: "dense", query_vector: buildVector(5007, 384), k: 1 };
-      assert.doesNotMatch(await requestOk(`POST /${index}/_search`, { knn }), /dense/);
-      const found = await requestOk(`POST /${index}/_search`, { knn, _source: { exclude_vectors: false } });
-      type Source = { dense: number[]; sparse: { word: number }; parts: { dense: number[] }[] };
-      const { dense, sparse, parts } = (JSON.parse(found) as { hits: { hits: { _source: Source }[] } }).hits.hits[0]!
-        ._source;
-      const restored = [...dense, ...parts[0]!.dense, sparse.word];
-      // Elasticsearch stores sparse vectors, and all those of a vectordb_document index, with about 8 bits of precision.
-      for (const [at, value] of [...knn.query_vector, ...buildVector(5007, 3), 5007 / 7].entries())
-        assert.ok(Math.abs(restored[at]! / value - 1) < 0.02, `${index}: ${restored[at]} instead of ${value}`);
-      await requestOk(`DELETE /${index}`);
-    }
   });
 }
 
@@ -117,7 +88,7 @@ const {
     await requestOk("PUT /later/_doc/1", { n: -2 });
   },
   readAllData,
-  afterFirstBackup: testVersion9,
+  afterFirstBackup: testUpgrade,
   verifyAndDeleteCopy: async (id) => {
     await requestOk(`GET /restored-${id}-orders/_doc/7`);
     for (const where of ["*", "few"]) assert.match(await requestOk(`GET /${where}/_count?q=n:3`), /"count":1,/);
@@ -130,6 +101,35 @@ const {
   },
   expectedCounts: /^ +3001 documents +\w{16} +orders$/m,
   corruptingPatch: 's/b"".join(batch)/&.replace(b"1.10", b"1.1")/',
+});
+
+test("a backup has the vectors that 9 leaves out of _source, and a restore notices if they are lost", async () => {
+  const indices = { embeddings: {}, vectordb: { "index.mode": "vectordb_document" } };
+  for (const [index, settings] of Object.entries(indices)) await insertVectors(index, settings);
+  const id = parseBackupId(await takeBackup());
+  for (const index of Object.keys(indices)) await requestOk(`DELETE /${index}`);
+  await assert.rejects(
+    withCorruptingLoader(
+      async () => runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`),
+      String.raw`s/b"".join(batch)/re.sub(rb"(dense.:)\\[.*?]", rb"\\1null", &)/`,
+    ),
+    /embeddings differs from the backup/,
+  );
+  await restore(id);
+  await store().waitForWriter();
+  for (const index of Object.keys(indices)) {
+    const knn = { field: "dense", query_vector: buildVector(5007, 384), k: 1 };
+    assert.doesNotMatch(await requestOk(`POST /${index}/_search`, { knn }), /dense/);
+    const found = await requestOk(`POST /${index}/_search`, { knn, _source: { exclude_vectors: false } });
+    type Source = { dense: number[]; sparse: { word: number }; parts: { dense: number[] }[] };
+    const { dense, sparse, parts } = (JSON.parse(found) as { hits: { hits: { _source: Source }[] } }).hits.hits[0]!
+      ._source;
+    const restored = [...dense, ...parts[0]!.dense, sparse.word];
+    // Elasticsearch stores sparse vectors, and all those of a vectordb_document index, with about 8 bits of precision.
+    for (const [at, value] of [...knn.query_vector, ...buildVector(5007, 3), 5007 / 7].entries())
+      assert.ok(Math.abs(restored[at]! / value - 1) < 0.02, `${index}: ${restored[at]} instead of ${value}`);
+    await requestOk(`DELETE /${index}`);
+  }
 });
 
 test("a backup reports indices that cannot be rebuilt from their documents, and a restore leaves them unchanged", async () => {
