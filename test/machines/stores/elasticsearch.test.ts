@@ -60,7 +60,8 @@ test("a rolling upgrade from 8.19 to 9 keeps the data and loses no write, and a 
   store().keys = { ...good, version: ELASTICSEARCH_8 };
   const { stderr } = await store().push(0);
   store().keys = good;
-  assert.match(stderr, /Cannot downgrade[^]*refused, nothing was touched/);
+  assert.match(stderr, /refused, nothing was touched/);
+  assert.match(stderr, /Cannot downgrade/);
 });
 
 test("the application can access only indices, anonymous clients are rejected, and the heap is at most half of the memory", async () => {
