@@ -188,6 +188,7 @@ for folder in ${folders.join(" ")} /var/tmp; do cp -a $folder ${DISK}/; mount --
     test("a standby that stays away does not prevent the cleanup after a huge statement", async () => {
       const writer = await cluster.waitForWriter();
       const standby = otherNodes(writer)[0]!;
+      await query("CREATE TABLE IF NOT EXISTS big (id SERIAL PRIMARY KEY, words TEXT)");
       await on(standby, "/opt/ha-cluster/farewell.sh database");
       await onAll(leave(500));
       assert.match(await query(sql.insertRows(3_000_000)), /ERROR|FATAL/);
