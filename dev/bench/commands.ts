@@ -37,8 +37,8 @@ async function timeCommand(checkout: string, { env, options }: Stack, [name, ...
   const command = [bin["ha-cluster"], name!, "--stack", options.name, ...args];
   const [started, cpuBefore] = [performance.now(), readChildrenCpuSeconds()];
   const { code, stdout, stderr } = await exec(process.execPath, command, { cwd: checkout, env });
-  // An older `verify` may report this version's files as drift.
-  if (code > (name === "verify" && checkout !== ROOT ? 1 : 0))
+  // An older `verify` may report drift, or fail to preview the state that this version wrote.
+  if (code > (name === "verify" && checkout !== ROOT ? 2 : 0))
     throw new Error(`${name!} failed in ${checkout}:\n${stdout}${stderr}`);
   return { seconds: (performance.now() - started) / 1000, cpuSeconds: readChildrenCpuSeconds() - cpuBefore };
 }
