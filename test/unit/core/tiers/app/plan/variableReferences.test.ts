@@ -31,7 +31,7 @@ function loadVariables(
     database = {},
     token = { TOKEN },
     previous = "",
-  }: { database?: object; token?: Record<string, string>; previous?: string } = {},
+  }: { database?: RawStack; token?: Record<string, string>; previous?: string } = {},
 ) {
   const { plan } = planGroup(keys, database);
   const node = plan.appServers[0]!;
