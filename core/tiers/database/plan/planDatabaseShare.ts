@@ -25,8 +25,8 @@ interface GroupShare {
  * Divides the database's connections, less those of fixed worker counts, among the automatically sized servers.
  * Returns the number of workers that each server of a group may start, by group.
  *
- * A group keeps its deployed share, and one that grows makes do with what is left. The connections are divided anew
- * only if that is less than its servers use in any case.
+ * A group keeps its deployed share, and a growing group gets the remaining connections. They are redistributed only if
+ * that is less than the minimum that its servers need.
  *
  * @param deployed the share that each server has, by server ID
  */
