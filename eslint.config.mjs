@@ -1,7 +1,7 @@
 import { dirname, relative, resolve } from "node:path";
 import tseslint from "typescript-eslint";
 
-/** The layers of the product, from top to bottom. See docs/architecture.md. */
+/** The layers of the product, from top to bottom. See ARCHITECTURE.md. */
 const LAYERS = [
   "commands",
   "program",

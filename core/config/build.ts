@@ -289,7 +289,7 @@ function buildRequestCapacity(group: EntryOf<"appServers">): RequestCapacity {
 }
 
 /**
- * Default VRRP advertisement intervals in seconds. 0.3 is based on measurements (docs/benchmarks.md); VRRPv2 supports
+ * Default VRRP advertisement intervals in seconds. 0.3 is based on measurements (BENCHMARKS.md); VRRPv2 supports
  * only whole seconds.
  */
 const ADVERT_INTERVAL_SECONDS = { default: 0.3, version2: 1 };

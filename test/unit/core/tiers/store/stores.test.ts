@@ -206,7 +206,7 @@ describe("stores", () => {
     );
   });
 
-  test("the example patch of docs/develop.md applies, and changes only its own folder and the list of stores", () => {
+  test("the example patch of DEVELOPING.md applies, and changes only its own folder and the list of stores", () => {
     const how = "memcached" in STORES ? ["--reverse"] : [];
     const touched = execFileSync("git", ["apply", ...how, "--check", "--numstat", "docs/examples/memcached.patch"], {
       cwd: ROOT,
