@@ -20,7 +20,7 @@ export type ClusterConfig = Omit<Keys, "backup" | "monitoring"> & {
 type Keys = z.input<typeof stackFileSchema>;
 type Monitoring = NonNullable<Keys["monitoring"]>;
 
-/** The configuration of a cluster behind a router and floating IPs; see docs/routed-network.md. */
+/** The configuration of a cluster behind a router and floating IPs; see docs/clouds.md. */
 export type RoutedClusterConfig = Omit<ClusterConfig, "external"> & {
   external: {
     routed: true;

@@ -33,7 +33,7 @@ export function buildTokenRequest(auth: Record<string, string>): CloudRequest {
     }
     default:
       throw new Error(
-        `Cannot log in to OpenStack: auth_type ${auth.auth_type} is not supported. Use an application credential or a token; see docs/cloud-login.md, "Single sign-on and multi-factor logins"`,
+        `Cannot log in to OpenStack: auth_type ${auth.auth_type} is not supported. Use an application credential or a token; see docs/clouds.md, "Log in"`,
       );
   }
 }

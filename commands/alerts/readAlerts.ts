@@ -2,7 +2,7 @@ import { HEARTBEAT_ALERT, MONITORING_PORTS, TEST_ALERT } from "../../core/tiers/
 import { UNCHECKED_PROBES } from "../../core/tiers/monitoring/rules.ts";
 import { buildGetCommand, type MonitoringAccess, queryBalancers, readJsonResponses } from "./monitoringAccess.ts";
 
-/** The output of `ha-cluster alerts --json`, documented in docs/status.md. */
+/** The output of `ha-cluster alerts --json`, documented in docs/alerts-and-json.md. */
 export interface AlertStatus {
   /** The most urgent alert comes first. Alerts that another one explains (inhibits) are left out. */
   firing: FiringAlert[];

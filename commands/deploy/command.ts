@@ -23,7 +23,7 @@ export const subcommand: Subcommand<DeployOptions> = {
       .description(
         `Deploy a release to a group that has \`deployKeys\`. You need one of those keys and the group's target file, but no Pulumi, passphrase or cloud login. The operator creates the file with \`${EXPORT_COMMAND}\`.
 
-All servers receive the changed files. One builds the release, the others copy that build, and one runs the migration. They then switch one at a time, unhealthy and drained servers first. A server that fails rolls back and stops the run, and the run also stops before it would restart the last healthy server. To complete an interrupted run, repeat it.`,
+The release is built, migrated and rolled out as with \`pulumi up\`. To complete an interrupted run, repeat it.`,
       )
       .argument("[path]", "the application's folder, archive or image (default: the current folder)")
       .addOption(

@@ -17,7 +17,7 @@ export const subcommand: Subcommand<StackSelection & ExportSelection> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        "Write a consistent SQL dump of a database or of a backup. `ha-cluster import` accepts it, and so does the engine's own client on any server. The file is readable only by you, and appears only when it is complete.",
+        "Write a consistent SQL dump of a database or of a backup. The file is readable only by you, and appears only when it is complete.",
       )
       .argument("<file>", "the file to write, which is compressed if its name ends in .gz; - for standard output")
       .option("--database <name>", "the database (default: app, or that of the backup)", parseSqlName)

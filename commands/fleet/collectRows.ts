@@ -11,7 +11,7 @@ export interface StackOutcome {
   details: string[];
 }
 
-/** An entry of `stacks` in the `--json` output, documented in docs/fleet.md. */
+/** An entry of `stacks` in the `--json` output, documented in docs/alerts-and-json.md. */
 export type FleetRow<Outcome = StackOutcome> = { stack: string; log: string } & StackOutcome & Partial<Outcome>;
 
 /** Runs a task for up to `parallel` stacks at a time. An error becomes that stack's row. */

@@ -31,7 +31,7 @@ export const subcommand: Subcommand<InitOptions> = {
   define: (command) =>
     command
       .description(
-        `Create a stack with a commented stack file and a generated root secret. It joins the Pulumi project in the current folder, or a new one. Overwrites nothing; an existing .gitignore only gains the names of files with secrets. In a terminal, it asks for --backup and --alerts.
+        `Create a stack with a commented stack file and a generated root secret. It joins the Pulumi project in the current folder, or a new one. Overwrites nothing, but adds files with secrets to .gitignore.
 
 Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE. If neither is set, the passphrase is read from ~/.ha-cluster-<stack>, which is generated if it does not exist. The other commands find that file by themselves.`,
       )

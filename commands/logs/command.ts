@@ -24,9 +24,9 @@ export const subcommand: Subcommand<LogsOptions> = {
       .description(
         `Show the logs of the application, its web server, its workers and its scheduled jobs, from all servers of a group. The logs come from the systemd journal, which has standard output, standard error and syslog messages, but not the application's own log files.
 
-Each log line starts with the server's name, the time in UTC and the service that wrote it. Lines are sorted by time, except with --follow. If a server is unreachable, the command reports it and still shows the other servers' logs.
+Lines are sorted by their UTC time, except with --follow. An unreachable server is reported and skipped.
 
-With --requests, show the load balancers' access log instead. With --slow-queries, show the database queries that took more than a second, by default from the last day. Both need the stack, so they don't work with a deploy key.`,
+--requests and --slow-queries show other logs instead, and don't work with a deploy key.`,
       )
       .option("--group <name>", "the application server group; required if there are several and --server is not given")
       .option("--server <name>", "show only the server with this host name or ID")
@@ -46,7 +46,7 @@ With --requests, show the load balancers' access log instead. With --slow-querie
       .addOption(
         new Option(
           "--slow-queries",
-          "show the slow queries of all database servers; --lines then counts them together",
+          "show the database's slow queries, by default of the last day; --lines then counts them together",
         ).conflicts(["group", "requests"]),
       )
       .option("--status <codes>", "with --requests: only these statuses, such as `5xx` or `401,403`", parseStatuses)

@@ -12,7 +12,7 @@ export const subcommand: Subcommand<StackSelection> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        "Show visitors a service's 503 page, or serve them again. The networks in `maintenanceAllow` still reach the application. The switch stays as it is across failovers, restarts and deployments, and `ha-cluster status` shows it.",
+        "Show visitors a service's 503 page, or serve them again. The switch survives failovers, restarts and deployments.",
       )
       .addArgument(new Argument("<state>", "whether to show the page").choices(["on", "off"]))
       .argument("[services...]", "names from `services` in the stack file (default: the only HTTP service)"),

@@ -38,7 +38,7 @@ export const subcommand: Subcommand<PatchOptions> = {
       .description(
         `Update packages and reboot, one server at a time. Shows the plan and asks for confirmation first.
 
-Each server is drained, updated and, if needed, rebooted. The whole cluster must be healthy again before the next server starts. The first failure stops the run; repeat the command to resume.`,
+The cluster must be healthy before each server. After a failure, repeat the command to resume.`,
       )
       .option("--only <server...>", "update only these servers, by host name or ID (such as lb-dc1)")
       .addOption(

@@ -23,7 +23,7 @@ export const subcommand: Subcommand<RebuildOptions> = {
       .description(
         `Build the running release again, for example after a change to a variable that its build reads.
 
-The servers keep each release's sources, so nothing is uploaded. The result is a new release, NAME.r1, which is checked and rolled out like any other, but without a migration.`,
+Nothing is uploaded. The result is a new release, NAME.r1, which is checked and rolled out like any other, but without a migration.`,
       )
       .option("--group <name>", "the application server group; required if there are several")
       .option("--force", "restart even the group's last healthy server, which interrupts the site"),

@@ -42,7 +42,7 @@ export const subcommand: Subcommand<ReleaseOptions> = {
       .description(
         `List the releases that are installed on the application servers, or switch to one of them.
 
-Servers switch one at a time, unhealthy ones first. Each is drained, starts the release, and must pass its health check. A server that fails keeps its current release and stops the run. The last healthy server is restarted too, with a warning. \`pulumi up\` keeps your choice until the content of \`release\` in the stack file changes.`,
+Servers switch one at a time, and one that fails keeps its release and stops the run. \`pulumi up\` keeps your choice until the content of \`release\` in the stack file changes.`,
       )
       .option("--group <name>", "the application server group; required with --to if there are several")
       .option("--to <release>", "switch to this release: a name from the list, or `previous`")

@@ -35,7 +35,7 @@ export const subcommand: Subcommand<ReplaceOptions> = {
 
 Refused if the remaining servers can't keep the service up: the other database nodes must be synced, and another server with the same role must be healthy. If the server is reachable, it is drained first. A storage data node keeps its volume.
 
-You reinstall a dedicated host yourself. Run this command before that to take it out of service, and afterwards to confirm its new host key and set it up.`,
+For a dedicated host, run it before and after you reinstall the host.`,
       )
       .argument("<server>", "the host name or ID, such as lb-dc1")
       .option("--skip-decommission", "delete the server without draining it, if it is too broken for that")

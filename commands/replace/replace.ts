@@ -148,7 +148,7 @@ export function checkReplacementSafety(
   if (target.role === "app-server" && peers.length === 0)
     return `${target.name} is the only server of its group. Add a second one first. To accept the outage of a server that takes requests, run: ha-cluster server drain --force ${target.name}`;
   if (target.role === "store")
-    return `no other server of this store is healthy. Repair one first (ha-cluster verify --repair). If all but one are permanently lost, see docs/${getStoreNameOfServer(target)}.md${reason}`;
+    return `no other server of this store is healthy. Repair one first (ha-cluster verify --repair). If all but one are permanently lost, see docs/recover-a-database.md${reason}`;
   return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is healthy. Repair one first (ha-cluster verify --repair)${drained.length > 0 ? ", or put a drained server back into rotation (see ha-cluster server status)" : ""}${reason}`;
 }
 

@@ -27,7 +27,7 @@ export const subcommand: Subcommand<RestartOptions> = {
       .description(
         `Restart the application and its workers, without changing the release.
 
-Servers restart one at a time, unhealthy and drained ones first. Each is drained, and must then pass its health check. A server that fails stops the run, and the run also stops before it would restart the last healthy server.`,
+Servers drain and restart one at a time, and one that fails its health check stops the run.`,
       )
       .option("--group <name>", "the application server group; required if there are several and --server is not given")
       .option("--server <name>", "the host name or ID of one server (default: all servers of the group)")

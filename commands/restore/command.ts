@@ -30,7 +30,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        "Replace a database or store with a backup. A physical backup contains all databases, so if there are several, give --database, --all-databases or --as-copy. The current data is backed up first, and is put back if the restore fails. Applications are locked out until the backup is loaded and verified. A backup of the shared storage replaces the files in all shared folders, while applications keep running.",
+        "Replace a database or store with a backup. If a physical backup has several databases, give --database, --all-databases or --as-copy. The current data is backed up first. Applications are locked out meanwhile, except when you restore the shared storage.",
       )
       .option("--from <id>", "the backup to restore, from `ha-cluster backup list`; it may be another cluster's")
       .option(

@@ -20,7 +20,7 @@ import { checkWorkers, listWorkerStatuses, type WorkerStatus } from "../verify/c
 import { type InspectionSsh, inspectServers, type UnreachableServer } from "../verify/gather/machine.ts";
 import { formatDrbdState, summarizeStorageCluster } from "../verify/storageCluster.ts";
 
-/** The output of `ha-cluster status --json`, documented in docs/status.md. */
+/** The output of `ha-cluster status --json`, documented in docs/alerts-and-json.md. */
 export interface ClusterStatus {
   /** Absent without `monitoring.alerts`. */
   alerts?: AlertStatus;

@@ -24,7 +24,7 @@ export const subcommand: Subcommand<UpgradeDatabaseOptions> = {
       .description(
         `Copy the data to a database server that you have recreated with Debian 13, and continue on its newer version.
 
-The copy is tried first, while applications run. They are then locked out for one dump and load. The old servers stay stopped, and you can go back to them until you recreate them. After an interruption, run the command again.`,
+Applications are locked out for one dump and load; see docs/upgrade.md. After an interruption, run the command again.`,
       )
       .option("--skip-test-load", "don't try the copy before the pause")
       .option("--roll-back", "return to the old version")
@@ -45,9 +45,7 @@ The copy is tried first, while applications run. They are then locked out for on
     if (!found) throw new Error("This stack has no database servers.");
     const upgrade = found.engine.supportedDebianUpgrade;
     if (!upgrade?.needsCopy)
-      throw new Error(
-        `${found.engine.title} needs no copy. To upgrade it, recreate its servers (docs/change-a-cluster.md).`,
-      );
+      throw new Error(`${found.engine.title} needs no copy. To upgrade it, recreate its servers (docs/upgrade.md).`);
     const actions: UpgradeActions = {
       guide: upgrade.guide,
       log: (text) => console.log(text),

@@ -12,7 +12,7 @@ export function getVerifyExitCode(findings: readonly Finding[], strict = false):
   return strict && findings.length > 0 ? 3 : 0;
 }
 
-/** Formats the output of `--json`, documented in docs/recover.md. Fields may be added but never removed. */
+/** Formats the output of `--json`, documented in docs/alerts-and-json.md. Fields may be added but never removed. */
 export function formatVerifyJson(
   stack: string,
   { deployed, observations, findings }: VerifyResult,

@@ -1,24 +1,20 @@
 import type { z } from "zod";
 import { booleanSchema, docs, section, text, wholeNumber } from "./fields.ts";
 
-const NEW_DISK_EFFECT =
-  "replace: The servers listed in `mayReplace` are recreated with a new root disk, one at a time. Other deployed servers keep their root disk and its settings";
-
 export const bootVolumeSchema = section("a map that describes the boot volume", "{ size: 20 }", {
   size: wholeNumber("a size in GiB", 5, 16384, 20).register(docs, {
-    description: "The size of each server's [boot volume](boot-volumes.md), in GiB",
+    description: "The size of each server's [boot volume](clouds.md#boot-volumes), in GiB",
     default: "**required** with `bootVolume`",
-    effect:
-      "reload: A larger size [extends each volume and its file system](boot-volumes.md#grow-a-volume), one server at a time. A smaller size applies only to new servers, and to those listed in `mayReplace`",
+    effect: "reload: A smaller size applies only to new servers",
   }),
   type: text("the name of a volume type", "ssd").optional().register(docs, {
     description: "The boot volume's Cinder type",
     default: "the cloud's default type",
-    effect: NEW_DISK_EFFECT,
+    effect: "replace",
   }),
   keep: booleanSchema().default(false).register(docs, {
     description: "Whether the boot volume remains when its server is deleted",
-    effect: NEW_DISK_EFFECT,
+    effect: "replace",
   }),
 }).optional();
 

@@ -17,12 +17,12 @@ export interface FieldDescription {
 
 export const fieldDescriptions = z.registry<FieldDescription>();
 
-/** What changing a key does to a running cluster. docs/effects.md defines each value. */
+/** What changing a key does to a running cluster. docs/configuration.md defines each value. */
 type Effect = "nothing" | "reload" | "handover" | "restart" | "stop" | "replace" | "come and go" | "refused";
 
 /**
- * The documentation of a stack file key, for the configuration reference, the JSON Schema and docs/effects.md. The text
- * is Markdown, with links relative to docs/.
+ * The documentation of a stack file key, for docs/configuration.md and the JSON Schema. The text is Markdown,
+ * with links relative to docs/.
  */
 export interface StackKeyDocs {
   description: string;

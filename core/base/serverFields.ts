@@ -1,32 +1,22 @@
 import { bootVolumeSchema } from "./bootVolume.ts";
-import { docs, perDatacenterSchema, type StackKeyDocs, text } from "./fields.ts";
+import { docs, perDatacenterSchema, text } from "./fields.ts";
 
 export const imageSchema = () => text("the name of an image", "debian-12");
 
-export const IMAGE_EFFECT =
-  "replace: The servers listed in `mayReplace` are recreated from the new image, one at a time. Other deployed servers keep their image, and new servers use the new image";
-
-/** The parts of the documentation that differ between roles. */
-interface RoleDocs {
-  /** What a new flavor does to the servers. */
-  resizing: string;
-  flavorNote?: string;
-  image?: Partial<StackKeyDocs>;
-}
-
 /** Builds the keys that every role has for its cloud servers. */
-export function buildServerSchemaFields(servers: string, { resizing, flavorNote, image }: RoleDocs) {
+export function buildServerSchemaFields() {
   return {
     flavor: perDatacenterSchema(text("a flavor's name", "m1.small"))
       .default("m1.small")
-      .register(docs, {
-        description: `The OpenStack flavor, optionally per datacenter${flavorNote ? `. ${flavorNote}` : ""}`,
-        effect: `stop: ${resizing}`,
-      }),
+      .register(docs, { description: "The OpenStack flavor, optionally per datacenter", effect: "stop" }),
     bootVolume: bootVolumeSchema,
-    image: imageSchema()
-      .optional()
-      .register(docs, { description: `The image of ${servers}`, default: "`image`", effect: IMAGE_EFFECT, ...image }),
+    image: imageSchema().optional().register(docs, {
+      description: "The image of these servers",
+      default: "`image`",
+      limits:
+        "a database or store keeps its Debian release, except to [move from 12 to 13](upgrade.md#move-from-debian-12-to-13)",
+      effect: "replace",
+    }),
   };
 }
 

@@ -82,7 +82,7 @@ export function checkRootSecret(
         path: "rootSecret",
         cause:
           "is not the root secret of this cluster. The servers' keys were derived from a different one, so no server would be reachable",
-        hint: "restore the previous value (find it with `git log -p` on the stack file, after `git pull` if needed). To rotate the root secret, set `formerRootSecret` to the previous value; see docs/rotate-secrets.md",
+        hint: "restore the previous value (find it with `git log -p` on the stack file, after `git pull` if needed). To rotate the root secret, set `formerRootSecret` to the previous value; see docs/security.md",
       },
     ];
   if (oldFingerprints.length > 1)

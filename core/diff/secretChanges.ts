@@ -137,7 +137,7 @@ export function describeSecretChanges(
       )
       .map(
         ([name]) =>
-          `${DATABASE_USERS_STACK_KEY}.${name}.password: changed; connections with the old password will be REFUSED (see docs/databases-and-users.md to avoid this)`,
+          `${DATABASE_USERS_STACK_KEY}.${name}.password: changed; connections with the old password will be REFUSED (see docs/database-settings.md to avoid this)`,
       ),
     ...Object.entries(before.environments).flatMap(([group, fingerprints]) => {
       const values = environments[group] ?? {};

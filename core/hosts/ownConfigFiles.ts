@@ -1,4 +1,4 @@
-/* Paths and secret placeholders for load balancers that run the operator's own files; see docs/own-config.md. */
+/* Paths and secret placeholders for load balancers that run the operator's own files; see docs/existing-hosts.md. */
 
 export const HAPROXY_CONFIG_PATH = "/etc/haproxy/haproxy.cfg";
 export const KEEPALIVED_CONFIG_PATH = "/etc/keepalived/keepalived.conf";

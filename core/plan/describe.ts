@@ -73,7 +73,7 @@ function describeQuorumRisk({ database, stores }: Plan, { acceptedBy, on }: NonN
       : []),
     ...storesNeedingQuorum.map(
       (name) =>
-        `${getStoreDefinition(name).title} may stop until both are back, or until you declare one lost (docs/${name}.md)`,
+        `${getStoreDefinition(name).title} may stop until both are back, or until you declare one lost (docs/recover-a-database.md)`,
     ),
   ];
   return `two datacenters have no majority: ${consequences.join("; ")}. Accepted by ${acceptedBy} on ${on}`;

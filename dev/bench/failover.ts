@@ -19,7 +19,7 @@ import { findDataServiceUnderTest } from "../../commands/drill/writes.ts";
 
 const USAGE = `npm run bench:failover -- [--runs N] [--advert SECONDS,…] [--fault NAME,…] [--of TIER] [--hold SECONDS] [--rate N] [--records DIR]
 Injects every fault into the dev stack in the lab cloud, and prints the impact of each as a Markdown table.
-Exits with 1 if a run misses a time limit or another guarantee in docs/drills.md.
+Exits with 1 if a run misses a time limit or another guarantee in docs/fail-over.md.
   --runs N           runs per fault (default: 3)
   --advert LIST      values of vrrp.advertInterval to test (default: the stack's). The stack is restored afterwards
   --fault LIST       run only these faults. The fault "nothing" shows whether VIPs move on their own

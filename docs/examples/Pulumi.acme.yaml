@@ -82,7 +82,7 @@ config:
     port: 3306
     flavor: { dc1: m1.large, dc2: m1.large, dc3: m1.medium }
   # Before a group gets a release, add ha-cluster:backup (docs/backups.md) and monitoring.alerts (docs/monitor.md).
-  ha-cluster:stores: {} # { redis: {} } adds three Redis servers; see docs/redis.md
+  ha-cluster:stores: {} # { redis: {} } adds three Redis servers; see docs/stores.md
   ha-cluster:storage: { size: 50, image: debian-12 } # three servers and two 50 GiB volumes; see docs/storage.md
   ha-cluster:image: debian-13
   ha-cluster:nameservers: [203.0.113.53, 203.0.113.54]

@@ -6,7 +6,7 @@
 #      Leave out the values marked (rollout) until the hosts have been taken over.
 #   3. Set the secrets that are shown as `secure: "v1:…"` below. `init` generates the root secret, and prints the commands
 #      for the others.
-#   4. Follow docs/roll-out-ipv6.md, "Take over existing load balancers".
+#   4. Follow docs/existing-hosts.md, "Take over existing load balancers".
 #
 # docs/configuration.md describes every key.
 config:

@@ -5,7 +5,7 @@
 #   2. Enter the hosts' addresses, host keys and release, and the VRRP settings from their keepalived.conf.
 #   3. Set the secrets that are shown as `secure: "v1:…"` below. `init` generates the root secret, and prints the commands
 #      for the others.
-#   4. Run `ha-cluster preflight`, then `pulumi up`. See docs/build-a-cluster.md, "Use existing hosts".
+#   4. Run `ha-cluster preflight`, then `pulumi up`. See docs/existing-hosts.md, "Application hosts".
 #
 # docs/configuration.md describes every key.
 config:

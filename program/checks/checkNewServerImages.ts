@@ -41,7 +41,7 @@ async function checkImageProperties(
   const problem = {
     path,
     cause: `Nova attaches the config drive of ${name} by SATA. Debian 12's genericcloud image cannot read such a drive, and then has no network`,
-    hint: "use Debian's `generic` image, or a copy of this image with the properties hw_cdrom_bus=scsi and hw_scsi_model=virtio-scsi (docs/cloud-requirements.md)",
+    hint: "use Debian's `generic` image, or a copy of this image with the properties hw_cdrom_bus=scsi and hw_scsi_model=virtio-scsi (docs/clouds.md)",
   };
   if (/genericcloud/i.test(name + image_source)) return [problem];
   // Glance does not report the kernel of an image, so this image may work.

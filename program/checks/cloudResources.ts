@@ -237,7 +237,7 @@ export async function queryPortSecurity(
   const problem = {
     path: "external.network",
     cause: `network ${network} has port security disabled, so Neutron would refuse the load balancers' security groups and allowed address pairs`,
-    hint: `ask its owner to enable it (\`openstack network set --enable-port-security\`)${isFirstDeployment ? ", or use `external.routed` (docs/routed-network.md)" : ""}`,
+    hint: `ask its owner to enable it (\`openstack network set --enable-port-security\`)${isFirstDeployment ? ", or use `external.routed` (docs/clouds.md)" : ""}`,
   };
   return {
     enablesPortSecurity: isFirstDeployment && isEnabled !== undefined,

@@ -10,7 +10,7 @@ import { lookupOptions, providerErrorMessage } from "./provider.ts";
 const ADDRESS_IN_USE_PATTERN = /already allocated/i;
 const USE_ASSIGNED_ADDRESS_HINT = "use an address that the provider has assigned to this customer";
 const MISSING_MEMBER_ROLE_HINT =
-  "the cloud user (openstack:cloud) needs the role member, and the provider must allow fixed IP addresses and allowed address pairs; see docs/build-a-cluster.md. Without those permissions, use `external.routed` (docs/routed-network.md)";
+  "the cloud user (openstack:cloud) needs the role member, and the provider must allow fixed IP addresses and allowed address pairs; without those permissions, use `external.routed` (docs/clouds.md)";
 
 /** A security group id that does not exist. */
 const NONEXISTENT_SECURITY_GROUP_ID = "00000000-0000-4000-8000-000000000000";

@@ -78,7 +78,7 @@ export function checkExistingHosts(
           {
             path: "vrrp.password",
             cause: `differs from the password on ${formatNameList(mismatched.map(({ name }) => name))}. All VRRP instances use it, so during the rollout the load balancers would ignore each other and two would hold the VIPs`,
-            hint: "first change the VRRP password on all hosts at the same time; see docs/rotate-secrets.md",
+            hint: "first change the VRRP password on all hosts at the same time; see docs/existing-hosts.md",
           },
         ]),
   ];

@@ -3,7 +3,7 @@ import type { RequestAttempt } from "../../commands/drill/traffic/gap.ts";
 import { groupFailures } from "../../dev/harness/summarizeAttempts.ts";
 
 /*
- * Load balancers on existing hosts have no relay (docs/fail-over.md), so requests that are in flight when a VIP moves
+ * Load balancers on existing hosts have no relay (docs/existing-hosts.md), so requests that are in flight when a VIP moves
  * are reset. No other request may fail.
  */
 

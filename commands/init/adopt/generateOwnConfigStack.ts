@@ -160,7 +160,7 @@ function listHostWarnings({ hostname, facts }: FoundLoadBalancer, ownDevice: str
 function renderStackFile(config: Record<string, object>, vips: readonly OwnVip[], folder: string): string {
   const entries = Object.entries(config).map(([key, value]) => [PULUMI_CONFIG_PREFIX + key, value] as const);
   const document = new Document({ config: Object.fromEntries(entries) });
-  document.commentBefore = ` HAProxy and keepalived run the files in ${folder}/. To add IPv6, see docs/own-config.md.`;
+  document.commentBefore = ` HAProxy and keepalived run the files in ${folder}/. To add IPv6, see docs/existing-hosts.md.`;
   for (const [index, vip] of vips.entries()) {
     const node = document.getIn(["config", `${PULUMI_CONFIG_PREFIX}vips`, `vip${index + 1}`]) as YAMLMap;
     node.commentBefore = ` In keepalived.conf: ${vip.instance} on ${vip.interface}, virtual_router_id ${vip.routerId}, advert_int ${vip.advertInterval}`;

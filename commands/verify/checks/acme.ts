@@ -32,7 +32,7 @@ export function checkAcmeCertificates(servers: readonly InspectedServer[], now: 
         where: copy.server,
         what: copy.name,
         expected: "a current certificate from the ACME CA",
-        hint: "check DNS, port 80 and `journalctl -u ha-cluster-acme` on the load balancers (see docs/acme.md)",
+        hint: "check DNS, port 80 and `journalctl -u ha-cluster-acme` on the load balancers (see docs/load-balancing.md)",
         ...problem,
       },
     ];

@@ -103,7 +103,7 @@ function checkDataOmittedFromBackups({ machine, facts: { backup } }: InspectedSe
   if (!tables) return [];
   const base = { check: "backups", where: machine.name, severity: "warning" } as const;
   if (findStoreOfServer(machine)) {
-    const hint = "keep the source data needed to rebuild what the backups omit; see docs/backups.md";
+    const hint = "keep the source data needed to rebuild what the backups omit; see docs/backups.md and docs/stores.md";
     return [{ ...base, what: "contents", expected: "everything is backed up", found: `backups omit ${tables}`, hint }];
   }
   const { replicateTableSql } = detectDeployedDatabaseEngine(machine.files)!.engine;

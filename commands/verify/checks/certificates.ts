@@ -58,7 +58,7 @@ function checkCertificate(file: PushedFile, now: Date): Finding[] {
     severity,
     expected,
     found,
-    hint: hint ?? "put a new certificate into the stack file, then run pulumi up (see docs/recover.md)",
+    hint: hint ?? "put a new certificate into the stack file, then run pulumi up (see docs/load-balancing.md)",
   });
   const chain = tryParseChain(file);
   if (!chain) return [finding("drift", "a certificate and its private key", "unreadable")];

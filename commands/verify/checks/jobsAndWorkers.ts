@@ -88,7 +88,7 @@ export function checkJobConnections({ machine, facts }: InspectedServer): Findin
       severity: "warning",
       expected: "reaches the other servers of its group and the load balancers",
       found: `no response from ${facts.jobs.unreachable.toSorted().join(", ")}, so jobs and singleton workers may not run`,
-      hint: `allow TCP connections from ${machine.name} to these ports. See docs/jobs.md`,
+      hint: `allow TCP connections from ${machine.name} to these ports. See docs/existing-hosts.md`,
     },
   ];
 }

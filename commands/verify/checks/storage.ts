@@ -14,7 +14,7 @@ const CLUSTER = "storage";
 /** The subject shown in the verify report if a data node is not in sync. */
 export const DRBD_FINDING_SUBJECT = "DRBD";
 
-const SPLIT_BRAIN_HINT = "choose which data node's changes to discard; see docs/storage.md";
+const SPLIT_BRAIN_HINT = "choose which data node's changes to discard; see docs/recover-a-database.md";
 const STATUS_HINT = "fix any other storage findings first, then run crm_mon -1rf on a storage server";
 
 /** Checks Pacemaker and DRBD. These findings have no automatic repair, because each needs an operator's decision. */

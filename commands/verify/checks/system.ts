@@ -50,7 +50,7 @@ function describeUsedReserve(where: string, found: string): Finding {
     severity: "drift",
     expected: "unused",
     found,
-    hint: "delete files or tables, or enlarge the disks (docs/full-disk.md)",
+    hint: "delete files or tables, or enlarge the disks (docs/recover-a-database.md)",
   };
 }
 

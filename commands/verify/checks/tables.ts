@@ -31,7 +31,7 @@ export function checkSchemas(inspectedServers: readonly InspectedServer[]): Find
         found: missing
           ? `missing on ${missing.names.join(", ")}`
           : `differs between ${rarest!} and ${others.join(" and ")}`,
-        hint: "if a migration was running, run verify again. Otherwise see docs/storage-engines.md",
+        hint: "if a migration was running, run verify again. Otherwise see docs/databases.md",
       },
     ];
   });
@@ -49,7 +49,7 @@ export function checkPrimaryKeys(inspectedServers: readonly InspectedServer[]): 
         severity: "warning",
         expected: "a primary key",
         found: "no primary key, so a large DELETE or UPDATE stalls all writes",
-        hint: `at a quiet time, run: ${fix} (docs/storage-engines.md)`,
+        hint: `at a quiet time, run: ${fix} (docs/databases.md)`,
       }));
   }
   return [];

@@ -102,7 +102,7 @@ function* checkInternalGateway(
     yield {
       path,
       cause: "needs a router, which a cluster in OpenStack has only with `external.routed: true`",
-      hint: "remove this key, or use a routed network (see docs/routed-network.md)",
+      hint: "remove this key, or use a routed network (see docs/clouds.md)",
     };
   else if (builtAs.prefixLength > network.prefixLength)
     yield {

@@ -1,8 +1,5 @@
 import { docs, portSchema, section, text, type StackKeyDocs } from "../../base/fields.ts";
 
-const JUMP_HOST_EFFECT = "nothing: Only ha-cluster's SSH connection through the jump host changes";
-const LOGIN_EFFECT = "nothing: Only ha-cluster's SSH connection to the host changes";
-
 const sshUserSchema = () => text("the name of a user with sudo", "ubuntu");
 const sshHostKeySchema = () => text("the public host key, one line", '"ssh-ed25519 AAAA…"');
 
@@ -13,20 +10,20 @@ const jumpHostSchema = section(
     host: text("the jump host's address or name", "203.0.113.9").register(docs, {
       description: "The address or name of an SSH jump host",
       default: "none",
-      effect: JUMP_HOST_EFFECT,
+      effect: "nothing",
     }),
     user: sshUserSchema().register(docs, {
       description: "The SSH user on the jump host",
       default: "**required** with `jump`",
-      effect: JUMP_HOST_EFFECT,
+      effect: "nothing",
     }),
     port: portSchema(22)
       .default(22)
-      .register(docs, { description: "The SSH port of the jump host", effect: JUMP_HOST_EFFECT }),
+      .register(docs, { description: "The SSH port of the jump host", effect: "nothing" }),
     hostKey: sshHostKeySchema().register(docs, {
       description: "The public key of the jump host",
       default: "**required** with `jump`",
-      effect: JUMP_HOST_EFFECT,
+      effect: "nothing",
     }),
   },
 );
@@ -49,18 +46,18 @@ function buildExistingHostSchemaFields(newHostEffect: "handover" | "restart", ro
       .register(docs, {
         description: "The address that SSH connects to, from your machine or from the jump host",
         default: `the host's \`${roleDocs.defaultAddress}\``,
-        effect: LOGIN_EFFECT,
+        effect: "nothing",
       }),
     user: sshUserSchema().register(docs, {
       description: "The SSH user",
       limits: "root, or a user with passwordless `sudo`",
-      effect: LOGIN_EFFECT,
+      effect: "nothing",
     }),
-    port: portSchema(22).default(22).register(docs, { description: "The SSH port", effect: LOGIN_EFFECT }),
+    port: portSchema(22).default(22).register(docs, { description: "The SSH port", effect: "nothing" }),
     hostKey: sshHostKeySchema().register(docs, {
       description: "The host's public key, which is verified at every login",
       limits: "one line, as in `ssh_host_ed25519_key.pub`",
-      effect: `${newHostEffect}: A host with a new SSH host key is treated as a new host, which ha-cluster starts to manage`,
+      effect: `${newHostEffect}: It counts as a new host`,
     }),
     jump: jumpHostSchema.optional(),
   };
@@ -73,36 +70,32 @@ export const existingLoadBalancerSchema = section(
     hostname: text("the host's name", "lb1").register(docs, {
       description: "The host name of the load balancer in datacenter `<name>`",
       limits: "letters, digits, dots and hyphens",
-      effect: "handover: The load balancer's host name is updated in keepalived.conf",
+      effect: "handover",
     }),
     external: section("a map with the host's own external addresses", "{ ipv4: 203.0.113.11 }", {
       ipv4: text("the host's own IPv4 address", "203.0.113.11").register(docs, {
         description: "The host's IPv4 address on the external network",
         limits: "inside `external.ipv4.cidr`",
-        effect:
-          "handover: The stack file must match the host's external IPv4 address. Stop keepalived and change the address on the host first",
+        effect: "handover: First stop keepalived, and change it on the host",
       }),
       ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional().register(docs, {
         description: "The host's IPv6 address, in a /64 that no other host uses",
         default: "**required** with `external.ipv6`",
         limits: "inside `external.ipv6.prefix`",
-        effect: "handover: Set the load balancer's own IPv6 address when you enable IPv6 for the cluster",
+        effect: "handover",
       }),
     }),
     ...buildExistingHostSchemaFields("handover", {
       release: {
-        description:
-          "The host's operating system, as `ID` and `VERSION_ID` from `/etc/os-release`. It determines which keepalived and HAProxy features are used",
+        description: "The host's operating system, which determines the keepalived and HAProxy features used",
         limits:
           "`ubuntu-16.04`, `-18.04`, `-20.04`, `-22.04`, `-24.04`, `debian-11`, `-12`, `-13`; must match the host",
-        effect:
-          "handover: The load balancer's configuration files are regenerated for the new operating system release",
+        effect: "handover",
       },
       internal: {
         description: "The host's address on the internal network",
         limits: "inside `internal.cidr`",
-        effect:
-          "handover: The stack file must match the host's internal address. Stop keepalived and change the address on the host first",
+        effect: "handover: As for `external.ipv4`",
       },
       defaultAddress: "external.ipv4",
     }),
@@ -114,22 +107,20 @@ export const applicationHostSchema = section(
   '{ datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
   {
     datacenter: text("the name of a datacenter", "dc1").register(docs, {
-      description:
-        "The datacenter of a host that ha-cluster deploys the application to. The second `<name>` is the host name",
+      description: "The datacenter of the application host with this name",
       limits: "defined in `datacenters`",
-      effect: "restart: The application restarts with the new datacenter name",
+      effect: "restart",
     }),
     ...buildExistingHostSchemaFields("restart", {
       release: {
         description: "The host's operating system",
         limits: "`debian-12` or `debian-13`; must match the host",
-        effect: "nothing: `pulumi up` fails if the host's operating system release differs from the stack file",
+        effect: "nothing",
       },
       internal: {
         description: "The address at which the load balancers and the group's other hosts reach this host",
         limits: "IPv4; unique",
-        effect:
-          "refused: An application host's internal address cannot change while load balancers send requests to it. Remove the host, run `pulumi up`, then add the host with the new address",
+        effect: "refused: Remove the host, and add it again",
       },
       defaultAddress: "internal",
     }),

@@ -12,9 +12,9 @@ export const machinesSchema = section(
       .default("openstack")
       .register(docs, {
         description:
-          "Whether servers are created in OpenStack, are empty [hosts of your own](dedicated-hosts.md), or already serve",
+          "Whether servers are created in OpenStack, are empty [hosts of your own](dedicated-hosts.md), or [already serve](existing-hosts.md)",
         limits: "`openstack`, `dedicated` or `existing`",
-        effect: "refused: Another source of servers requires a new stack",
+        effect: "refused",
       }),
     hostKeys: mapOf(
       patternStringSchema(/^SHA256:[A-Za-z0-9+/]{43}$/, "the fingerprint of an SSH host key", "SHA256:…"),
@@ -24,23 +24,21 @@ export const machinesSchema = section(
       .optional()
       .register(docs, {
         description:
-          "The fingerprint of the ED25519 or ECDSA host key with which the host of server `<name>`, such as `db-dc1`, was installed. `ha-cluster hosts trust` records it",
+          "The fingerprint of the ED25519 or ECDSA key that a dedicated host was installed with, from `ha-cluster hosts trust`",
         default: "**required** for each server with `dedicated`",
         limits: "different for each host",
-        effect:
-          "replace: A new fingerprint means that the host was reinstalled. Only `ha-cluster replace` configures it again, after checking the other servers",
+        effect: "replace: Only through `ha-cluster replace`",
       }),
     privateKey: secret("the private SSH key (a secret)").optional().register(docs, {
       description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
       default: "**required** with `existing`",
       limits: "no passphrase",
-      effect: "nothing: ha-cluster logs in with the new SSH key, so authorize that key on the hosts first",
+      effect: "nothing: Authorize it on the hosts first",
     }),
     configureIpv6: booleanSchema().default(true).register(docs, {
-      description:
-        "Whether ha-cluster configures the hosts' own IPv6 addresses, with a file in `/etc/network/interfaces.d`. Set `false` if the hosts already have them",
+      description: "Whether ha-cluster configures the hosts' own IPv6 addresses, in `/etc/network/interfaces.d`",
       limits: "`true` needs ifupdown, and `/etc/network/interfaces` must include that folder",
-      effect: "handover: ha-cluster starts or stops managing the hosts' own IPv6 addresses",
+      effect: "handover",
     }),
     acceptLostRules: listOf(
       patternStringSchema(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"),
@@ -49,10 +47,9 @@ export const machinesSchema = section(
       .default([])
       .register(docs, {
         description:
-          "Confirms that ha-cluster may [drop the listed HAProxy and keepalived rules](roll-out-ipv6.md#rules-that-a-takeover-drops) when it first replaces a host's configuration. `ha-cluster preflight` and the first `pulumi up` print the value",
+          "Lets a [takeover](existing-hosts.md#take-over-existing-load-balancers) drop your rules. `ha-cluster preflight` prints the value",
         limits: "a list of digests, one for each distinct list of rules",
-        effect:
-          "nothing: The list of accepted rule losses is read only before ha-cluster first replaces a host's HAProxy and keepalived configuration",
+        effect: "nothing",
       }),
     loadBalancers: mapOf(
       existingLoadBalancerSchema,

@@ -6,11 +6,10 @@ export const ownConfigSchema = section(
   {
     folder: text("the folder with your HAProxy and keepalived files", "load-balancers").register(docs, {
       description:
-        "The folder with [your own haproxy.cfg and keepalived.conf](own-config.md), relative to the stack file",
+        "The folder with [your own configuration](existing-hosts.md#keep-your-own-configuration), relative to the stack file",
       default: "none: ha-cluster generates both files",
       limits: "only with existing hosts",
-      effect:
-        "reload: Changed files are applied to one host at a time, without moving the VIPs. Adding or removing `ownConfig` is refused",
+      effect: "reload: Adding or removing it is refused",
     }),
     secrets: mapOf(secret("a password or key (a secret)"), "a map of secrets by name", "{ stats: { secure: … } }", {
       hidden: true,
@@ -19,7 +18,7 @@ export const ownConfigSchema = section(
       .register(docs, {
         description: "The text that replaces `<secret:NAME>` in your files, without quoting or escaping; **secret**",
         limits: "names have letters, digits, hyphens and underscores",
-        effect: "reload: While the hosts have different VRRP passwords, each of them holds the VIPs",
+        effect: "reload",
       }),
     ipv6Ports: listOf(portSchema(443), "ports", "[80, 443]").optional().register(docs, {
       description: "A list of the ports that HAProxy opens on the IPv6 VIPs. Give the first port of a port range",

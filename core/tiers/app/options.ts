@@ -12,13 +12,8 @@ import {
   text,
 } from "../../base/fields.ts";
 
-export const STARTUP_EFFECT = "restart: Applications drain and restart one at a time";
-const BUILD_EFFECT =
-  "restart: The release gets a new name, and is built, migrated and rolled out like a new release. With `deployKeys`, that happens at the next `ha-cluster deploy`";
-const JOB_EFFECT =
-  "reload: The change applies from the job's next run. Removing a job stops a run in progress. The application does not restart";
-const REGISTRY_EFFECT = "reload: Nothing restarts, and the next pull uses the new login";
-const SMTP_EFFECT = "reload: Nothing restarts, and the next mail uses the new value";
+const BUILD_EFFECT = "restart: As a new release; with `deployKeys`, at the next `deploy`";
+const JOB_EFFECT = "reload: Removing a job stops its run";
 
 const pythonCallableSchema = (example: string) =>
   patternStringSchema(
@@ -43,11 +38,9 @@ export const appOptionsSchema = z.object({
   )
     .optional()
     .register(docs, {
-      description:
-        "A public SSH key that may [deploy to this group without Pulumi](deploy-keys.md). It exposes the group's secrets and database. Every setting that needs `release` also works with deploy keys",
+      description: "A public SSH key that may [deploy without Pulumi](deploy.md#deploy-keys)",
       limits: "one line, as in `id_ed25519.pub`; not with `release` or `hosts`",
-      effect:
-        "reload: Servers keep their running release; only the sample application is replaced, by a placeholder. Removing a key closes the open connections of all deploy keys",
+      effect: "reload: Removing one disconnects all deploy keys",
     }),
   exclude: listOf(text("a pattern in the syntax of .gitignore", ".env"), "patterns", '[.env, /tests, "*.log"]')
     .optional()
@@ -55,7 +48,7 @@ export const appOptionsSchema = z.object({
       description:
         "A list of files to [leave out of the release](deploy.md#leave-files-out), in the syntax of `.gitignore`",
       limits: "the release must be a folder",
-      effect: "restart: If the list of files changes, they are rolled out as a new release",
+      effect: "restart",
     }),
   include: listOf(text("a pattern in the syntax of .gitignore", "/dist"), "patterns", "[/vendor, /public/build]")
     .optional()
@@ -63,7 +56,7 @@ export const appOptionsSchema = z.object({
       description:
         "A list of files to [deploy although git ignores them](deploy.md#leave-files-out), in the syntax of `.gitignore`",
       limits: "the release must be a folder; `exclude` takes precedence",
-      effect: "nothing: The change applies to the next release",
+      effect: "nothing",
     }),
   // apt-get would read a trailing hyphen as a request to remove the package.
   packages: listOf(
@@ -74,8 +67,7 @@ export const appOptionsSchema = z.object({
     .optional()
     .register(docs, {
       description: "A list of additional Debian packages to install, such as PHP extensions",
-      effect:
-        "restart: One server at a time installs the new packages, then drains and restarts the application. A package that is removed from the list stays installed",
+      effect: "restart: Removed packages stay installed",
     }),
   dependencies: text("the path of a dependency file", "requirements.txt").optional().register(docs, {
     description:
@@ -89,17 +81,17 @@ export const appOptionsSchema = z.object({
     description: "The URL of the package index for `dependencies`",
     default: "PyPI, RubyGems.org, Packagist or npm",
     limits: "no credentials; needs `dependencies`",
-    effect: "nothing: The next build uses the new index",
+    effect: "nothing",
   }),
   nodeMirror: mirrorUrlSchema("https://mirror.example.com/nodejs").optional().register(docs, {
-    description: "The URL from which a build [downloads Node.js](runtimes.md#the-nodejs-version)",
+    description: "The URL from which a build [downloads Node.js](runtimes.md#nodejs)",
     default: "`https://nodejs.org/dist`",
     limits: "no credentials; needs `runtime: node` or `dependencies: package.json`",
-    effect: "nothing: The next build uses the new mirror",
+    effect: "nothing",
   }),
   build: text("a command", "python manage.py collectstatic --noinput").optional().register(docs, {
     description:
-      "A [build command](runtimes.md#dependencies-and-builds) that one server runs in a new release, after `dependencies` and before `migrate`",
+      "A [build command](runtimes.md#dependencies-and-builds), which runs after `dependencies` and before `migrate`",
     limits: "one line; needs `release`",
     effect: BUILD_EFFECT,
   }),
@@ -107,51 +99,47 @@ export const appOptionsSchema = z.object({
     description: "Set `true` if each server must build a release for itself, instead of copying the group's build",
     default: "`false`",
     limits: "needs `dependencies` or `build`",
-    effect: "nothing: The change applies from the next build",
+    effect: "nothing",
   }),
   wsgi: pythonCallableSchema("mysite.wsgi").optional().register(docs, {
     description:
       "The WSGI application, as `MODULE`, `MODULE:NAME` or `MODULE:FACTORY()`. `NAME` defaults to `application`",
     default: "`wsgi:application`",
     limits: "Python only; needs `release`",
-    effect: STARTUP_EFFECT,
+    effect: "restart",
   }),
   asgi: pythonCallableSchema("main:app").optional().register(docs, {
     description: "An ASGI application to run under Uvicorn, written like `wsgi`",
     limits: "Python only; needs `release`",
-    effect: STARTUP_EFFECT,
+    effect: "restart",
   }),
   jar: text("the path of a jar file in the release", "shop.jar").optional().register(docs, {
     description: "An executable jar in the release, to run instead of Tomcat",
     default: "the release itself, if it is a `.jar` file",
     limits: "Java only; needs `release`",
-    effect: STARTUP_EFFECT,
+    effect: "restart",
   }),
   command: text("a command", "node server.js").optional().register(docs, {
     description: "A shell command that starts a server on `0.0.0.0:$PORT`, to run instead of the runtime's server",
     limits: "one line; not for PHP; needs `release`",
-    effect: STARTUP_EFFECT,
+    effect: "restart",
   }),
   writable: listOf(text("the path of a folder in the release", "tmp"), "folders", "[tmp, log]")
     .optional()
     .register(docs, {
-      description:
-        "A list of folders in the release that the application [may write to](runtimes.md#writable-folders). Each server has its own copy, which survives a release, except for caches",
+      description: "A list of folders in the release that the application [may write to](runtimes.md#writable-folders)",
       limits: "not inside a `shared` folder",
-      effect:
-        "reload: Nothing restarts. An added folder becomes writable immediately, and a removed folder is read-only from the next release. Only an image or a PHP application restarts, one server at a time",
+      effect: "reload: Images and PHP restart. A removed folder is read-only from the next release",
     }),
   disposable: listOf(text("the path of a folder in the release", "storage/app"), "folders").optional().register(docs, {
-    description:
-      "A list of folders [whose files may be lost](runtimes.md#uploads). They need not be shared, start afresh in each release, and are deleted without asking",
+    description: "A list of folders [whose files may be lost](runtimes.md#uploads)",
     limits: "not inside a `shared` folder",
-    effect:
-      "reload: Nothing restarts. The next release starts without the files in an added folder, and pruning deletes them",
+    effect: "reload",
   }),
   rotateLogs: booleanSchema().optional().register(docs, {
     description: "Set `false` to stop [rotating the logs](runtimes.md#writable-folders) in `writable` folders",
     default: "`true`",
-    effect: "reload: Nothing restarts",
+    effect: "reload",
   }),
   static: mapOf(
     text("the path of a folder in the release", "static"),
@@ -161,22 +149,21 @@ export const appOptionsSchema = z.object({
     .optional()
     .register(docs, {
       description:
-        "A folder in the release whose [files nginx serves](runtimes.md#static-files). The last `<name>` is the URL path",
+        "A folder in the release whose [files nginx serves](runtimes.md#static-and-protected-files). The last `<name>` is the URL path",
       limits: "not for PHP, where Apache serves static files",
-      effect: STARTUP_EFFECT,
+      effect: "restart",
     }),
   assets: listOf(text("the path of a folder in the release", "public/build"), "folders").optional().register(docs, {
     description: "A list of folders whose files [stay available across releases](deploy.md#assets-during-a-rollout)",
     default: "the folders in `static`",
     limits: "not inside a `shared` or `writable` folder",
-    effect:
-      "reload: Nothing restarts. The change applies fully from the next release. Only an image restarts, one server at a time",
+    effect: "reload: Images restart",
   }),
   documentRoot: text("the path of a folder in the release", "public_html").optional().register(docs, {
     description: "The folder that the web server serves, or `.` for the whole release",
-    default: "[detected](php.md#document-root) for PHP; `.` for a static site",
+    default: "[detected](php.md) for PHP; `.` for a static site",
     limits: "PHP and static sites only",
-    effect: STARTUP_EFFECT,
+    effect: "restart",
   }),
   smtp: section("a map that describes the relay", "{ host: smtp.example.com, from: shop@example.com }", {
     host: patternStringSchema(
@@ -186,53 +173,50 @@ export const appOptionsSchema = z.object({
     ).register(docs, {
       description: "The SMTP relay for [PHP's `mail()`](php.md#send-mail)",
       limits: "PHP only",
-      effect:
-        "restart: Adding or removing `smtp` drains and restarts the applications one at a time. Changing the host restarts nothing",
+      effect: "restart: Only when you add or remove `smtp`",
     }),
     port: portSchema(587).optional().register(docs, {
       description: "The relay's port. Port 465 uses TLS from the start, and the others use STARTTLS",
       default: "`587`",
-      effect: SMTP_EFFECT,
+      effect: "reload",
     }),
     from: patternStringSchema(/^[\w.+=-]+@[\w.-]+$/, "a mail address", "shop@example.com").register(docs, {
       description: "The sender's address, unless the application sets one",
-      effect: SMTP_EFFECT,
+      effect: "reload",
     }),
     user: text("a user name", "shop").optional().register(docs, {
       description: "The login at the relay",
       default: "none: no authentication",
       limits: "needs TLS, and `SMTP_PASSWORD` in the group's `secrets`",
-      effect: SMTP_EFFECT,
+      effect: "reload",
     }),
     tls: booleanSchema()
       .optional()
-      .register(docs, { description: "Set `false` for a relay without TLS", default: "`true`", effect: SMTP_EFFECT }),
+      .register(docs, { description: "Set `false` for a relay without TLS", default: "`true`", effect: "reload" }),
   }).optional(),
   registry: section("a map that describes the login", "{ host: ghcr.io, user: acme }", {
     host: patternStringSchema(/^[a-z0-9.-]+(:\d+)?$/, "a host name, optionally with a port", "ghcr.io").register(docs, {
-      description: "The [registry](containers.md#log-in-to-a-registry) that the login is for",
+      description: "The [registry](containers.md) that the login is for",
       limits: "containers only",
-      effect: REGISTRY_EFFECT,
+      effect: "reload",
     }),
     user: patternStringSchema(/^[\w.@$+|=-]+$/, "a user name", "acme").register(docs, {
       description: "The login at the registry",
       limits: "needs `REGISTRY_PASSWORD` in the group's `secrets`",
-      effect: REGISTRY_EFFECT,
+      effect: "reload",
     }),
   }).optional(),
   database: text("the name of a database, or `none`", "blog").optional().register(docs, {
-    description:
-      "The group's [own database](databases-and-users.md#give-a-group-its-own-database), which is created with an account that can use no other. `none` gives the group no account",
+    description: "The group's [own database](database-settings.md#give-a-group-its-own-database), or `none`",
     default: "`app`; `none` for a static site",
     limits: "at most 32 lowercase letters, digits and underscores; not with `hosts`",
-    effect:
-      "restart: The database and its account are created, and then applications restart one at a time. A `release` is built and migrated again. No data is copied or deleted. An account that no group uses is locked at the end. To return to the built-in database, set `app` instead of removing the key. Refused while the servers use `readsPasswordFile`",
+    effect: "restart: Refused with `readsPasswordFile`",
   }),
   connectionUrls: booleanSchema().optional().register(docs, {
     description: "Set `true` to give the application `DATABASE_URL`, and `REDIS_URL` if it `uses` Redis",
     default: "`true` if the group names its `database`, otherwise `false`",
     limits: "not with `hosts` or `readsPasswordFile`",
-    effect: STARTUP_EFFECT,
+    effect: "restart",
   }),
   phpSettings: mapOf(
     z
@@ -242,7 +226,7 @@ export const appOptionsSchema = z.object({
     "{ memory_limit: 256M }",
   )
     .optional()
-    .register(docs, { description: "A [php.ini directive](php.md)", limits: "PHP only", effect: STARTUP_EFFECT }),
+    .register(docs, { description: "A [php.ini directive](php.md)", limits: "PHP only", effect: "restart" }),
   jobs: mapOf(
     section("a job", '{ schedule: "@daily", command: bin/cleanup }', {
       schedule: text("a cron schedule", '"*/5 * * * *"').register(docs, {

@@ -10,10 +10,6 @@ import {
   wholeNumber,
 } from "../../base/fields.ts";
 
-const DESTINATION_EFFECT =
-  "reload: The first database server tests the new backup destination settings, and `pulumi up` fails if that server cannot back up";
-const LOCATION_EFFECT = `${DESTINATION_EFFECT}. Existing backups are not moved`;
-
 export const DEFAULT_KEEP_DAYS = 30;
 
 const s3Schema = section(
@@ -27,7 +23,7 @@ const s3Schema = section(
     ).register(docs, {
       description: "The URL of the [S3-compatible service](backups.md#back-up-to-s3)",
       limits: "not with `host` or `appendOnly`",
-      effect: LOCATION_EFFECT,
+      effect: "reload",
     }),
     bucket: patternStringSchema(
       /^[a-z\d][a-z\d.-]{1,61}[a-z\d]$/,
@@ -35,29 +31,29 @@ const s3Schema = section(
       "acme-backups",
     ).register(docs, {
       description: "The bucket that contains `path`. It is created if it does not exist",
-      effect: LOCATION_EFFECT,
+      effect: "reload",
     }),
     region: patternStringSchema(/^[\w-]+$/, "the name of a region", "eu-central-1")
       .optional()
       .register(docs, {
         description: "The region of the bucket",
         default: "queried from the service",
-        effect: DESTINATION_EFFECT,
+        effect: "reload",
       }),
     accessKeyId: patternStringSchema(/^[\w+/=.:@$-]+$/, "an access key ID", "AKIA…").register(docs, {
       description: "The ID of the access key",
-      effect: DESTINATION_EFFECT,
+      effect: "reload",
     }),
     secretAccessKey: secret("the secret access key, as a secret,").register(docs, {
       description: "The secret access key; **secret**",
-      effect: DESTINATION_EFFECT,
+      effect: "reload",
     }),
     caCertificate: multilineStringSchema("a CA certificate", "the certificate in PEM format")
       .optional()
       .register(docs, {
         description: "The certificate of the private CA that signed the endpoint's certificate, in PEM format",
         default: "Debian's public CAs",
-        effect: DESTINATION_EFFECT,
+        effect: "reload",
       }),
   },
   { hidden: true },
@@ -71,51 +67,50 @@ export const backupSchema = section(
       description: "The backup host, which the servers reach over SSH",
       default: "none: `path` is in the bucket `s3`, or is a [mounted folder](backups.md#back-up-to-a-mounted-folder)",
       limits: "a host name or an IPv4 address",
-      effect: LOCATION_EFFECT,
+      effect: "reload",
     }),
     port: portSchema(22)
       .default(22)
-      .register(docs, { description: "The SSH port of the backup host", effect: DESTINATION_EFFECT }),
+      .register(docs, { description: "The SSH port of the backup host", effect: "reload" }),
     user: text("the name of a user on the backup host", "acme").optional().register(docs, {
       description: "The SSH user on the backup host",
       default: "**required** with `host`",
-      effect: DESTINATION_EFFECT,
+      effect: "reload",
     }),
     hostKey: text("the backup host's public key", "ssh-ed25519 AAAA…").optional().register(docs, {
       description: "The public key of the backup host",
       default: "**required** with `host`",
       limits: "one line, as in `ssh_host_ed25519_key.pub`",
-      effect: DESTINATION_EFFECT,
+      effect: "reload",
     }),
     privateKey: secret("the private key for the backup host, as a secret,").optional().register(docs, {
       description: "The private SSH key that logs in to the backup host; **secret**",
       default: "**required** with `host`",
       limits: "no passphrase",
-      effect: DESTINATION_EFFECT,
+      effect: "reload",
     }),
     s3: s3Schema.optional(),
     path: text("the path of the backup repository", "/srv/backups/acme").register(docs, {
       description: "The folder of the restic repository. The repository is created if it does not exist",
       limits: "letters, digits and `_ . / -`",
-      effect: "reload: A restic repository is created if the new backup path has none. Existing backups are not moved",
+      effect: "reload",
     }),
     password: secret("the password that encrypts backups, as a secret,").register(docs, {
       description: "The password that encrypts the repository; **secret**",
       limits: "one line of at least 20 characters",
-      effect:
-        "reload: The new password is added to the repository, and [the previous one keeps working](backups.md#rotate-the-backup-credentials)",
+      effect: "reload: [The old one keeps working](backups.md#rotate-the-backup-credentials)",
     }),
     appendOnly: booleanSchema().default(false).register(docs, {
       description:
         "Set `true` if the backup host runs rclone instead of SFTP, so that [servers cannot delete backups](backups.md#backups-that-an-intruder-cannot-delete)",
-      effect: DESTINATION_EFFECT,
+      effect: "reload",
     }),
     method: patternStringSchema(/^(dump|physical)$/, "a backup method (`physical` or `dump`)", "physical")
       .default("physical")
       .register(docs, {
         limits: "`physical` or `dump`",
         description: "[How the SQL databases are backed up](backups.md#choose-a-method)",
-        effect: "reload: No database restarts, and existing backups can still be restored",
+        effect: "reload",
       }),
     hour: wholeNumber("an hour of the day, UTC", 0, 23, 3)
       .default(3)
@@ -135,14 +130,12 @@ export const backupSchema = section(
         description: "The retention period in days, counted back from the newest backup",
         default: `\`${DEFAULT_KEEP_DAYS}\``,
         limits: "not with `appendOnly`",
-        effect:
-          "reload: If `keepDays` is lowered, the next backup permanently deletes the backups that are older than the new limit",
+        effect: "reload: After a decrease, the next backup deletes older ones",
       }),
     logDays: wholeNumber("a number of days", 0, 14, 7).default(7).register(docs, {
       description:
         "The number of days for which [point-in-time recovery](backups.md#point-in-time-recovery) is possible. 0 turns off log archiving",
-      effect:
-        "restart: Changing `logDays` from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. If `logDays` is lowered, the next backup permanently deletes the older transaction logs",
+      effect: "restart: Only Galera, and only from or to 0. A lower value deletes logs",
     }),
   },
   { mayBeNone: true, hidden: true },

@@ -12,45 +12,34 @@ const ENGINE_SPECIFIC_SETTINGS = Object.values(DATABASE_ENGINES).flatMap(({ sett
 export const databaseSchema = section("a map that describes the database", "{ engine: galera }", {
   engine: text("the name of a database engine", "galera").default("galera").register(docs, {
     description: "The database engine",
-    limits: "[`galera`](galera.md) or [`postgresql`](postgresql.md); cannot be changed after creation",
-    effect: "refused: Data is not converted between database engines. Create a new stack and migrate the data",
+    limits: "`galera` or `postgresql`",
+    effect: "refused",
   }),
   port: portSchema(3306).optional().register(docs, {
     description: "The database port on the internal VIP",
     default: "`3306`; `5432` for PostgreSQL",
     limits: "not 22 or 8404",
-    effect:
-      "restart: In one `pulumi up`, the load balancers listen on both the old and new database port, the applications switch one at a time, and the old port is closed. See [Change a cluster](change-a-cluster.md)",
+    effect: "restart",
   }),
   readPort: portSchema(3307).optional().register(docs, {
-    description: "An additional port on the internal VIP [for read-only clients](deploy.md#database-read-port)",
+    description: "An additional port on the internal VIP [for read-only clients](databases.md#what-clients-must-do)",
     limits: "not `database.port`, 22 or 8404",
-    effect:
-      "restart: The load balancers open the new read-only database port and route the old port to the writer node. The applications then switch one at a time, and the old port is closed",
+    effect: "restart",
   }),
   idleTimeout: wholeNumber("a number of seconds", 60, MAX_DATABASE_IDLE_SECONDS, 600).optional().register(docs, {
     description: "Seconds after which HAProxy closes a database connection without traffic, even during a query",
-    default: "[longer than the engine's own timeout](database-settings.md#idle-connections)",
-    effect: "handover: The load balancers get a new haproxy.cfg",
+    default: "24 days; on MariaDB, a minute above `wait_timeout`, `interactive_timeout` and 8 hours",
+    effect: "handover",
   }),
   diskReserve: wholeNumber("a number of MiB", 0, 1_000_000, 2048).optional().register(docs, {
-    description: "The MiB of disk space below which [writes are refused](full-disk.md). 0 turns the reserve off",
+    description:
+      "The MiB of disk space below which [writes are refused](recover-a-database.md#a-databases-disk-is-full). 0 turns the reserve off",
     default: "5% of the disk, between 768 and 5120",
-    effect:
-      "reload: The database does not restart. Writes stop or resume if the free space is between the old and the new value",
+    effect: "reload",
   }),
   settings: serverSettingsSchema,
   ...DATABASE_ACCESS_SCHEMA_FIELDS,
-  ...buildServerSchemaFields("the database servers", {
-    resizing:
-      "Nova resizes one database server at a time, once the others are synced. Client sessions on the writer node are disconnected",
-    image: {
-      limits:
-        "the same Debian release as the deployed servers, except to [move from 12 to 13](change-a-cluster.md#move-from-debian-12-to-13)",
-      effect:
-        "replace: The database servers listed in `mayReplace` are recreated one at a time, once the others are synced. An image of a different Debian release is refused unless the database engine supports that upgrade",
-    },
-  }),
+  ...buildServerSchemaFields(),
   ...(Object.fromEntries(ENGINE_SPECIFIC_SETTINGS.map(([key, { schema }]) => [key, schema.optional()])) as object),
 }).prefault({});
 

@@ -15,8 +15,7 @@ export const serverSettingsSchema = mapOf(
   .register(docs, {
     description: "A [setting of the database server](database-settings.md), such as `max_connections`",
     limits: "not a setting that replication, failover or backups depend on",
-    effect:
-      "restart: The database nodes restart, one at a time, only if the setting [cannot change at run time](database-settings.md#how-a-change-is-applied)",
+    effect: "restart: Only if the setting needs it",
   });
 
 /** Refuses the settings whose whole name matches one of the patterns in `names`, which are separated by white space. */

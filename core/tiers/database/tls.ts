@@ -25,11 +25,10 @@ export const DATABASE_TLS_SETTING: EngineSettingDefinition = {
     `one of ${DATABASE_TLS_LEVELS.join(", ")}`,
     "offered",
   ).register(docs, {
-    description: "[TLS](database-tls.md) for client connections. Traffic between the databases is always encrypted",
+    description: "[TLS](database-settings.md#tls) for client connections",
     default: "`none`",
     limits: "`none`, `offered`, `used` or `required`",
-    effect:
-      "restart: Each `pulumi up` can move `database.tls` [one step](database-tls.md) along `none`, `offered`, `used`, `required`. Galera's nodes restart one at a time between `none` and `offered`, and applications between `offered` and `used`",
+    effect: "restart: One step per run",
   }),
 };
 

@@ -3,7 +3,7 @@ import type { Daemon } from "../daemon.ts";
 import { type DatabaseCluster, renderClusterMemberSettings, WITNESS_SETTINGS_FILE } from "./cluster.ts";
 import { getDatabaseEngine } from "./engines.ts";
 
-/** Renders the settings file and systemd unit of the database's quorum witness. See docs/witness.md. */
+/** Renders the settings file and systemd unit of the database's quorum witness. See docs/databases.md. */
 export function renderWitnessFiles(cluster: DatabaseCluster): ConfigFile[] {
   const { service, renderSystemdUnit, renderScriptSettings } = getDatabaseEngine(cluster).witness;
   const node = cluster.witness!;

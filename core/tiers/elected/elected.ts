@@ -5,7 +5,7 @@ import { type Daemon, NO_CONFIG_FILES_PATTERN } from "../daemon.ts";
 /*
  * An elected writer keeps its role for as long as its peers can reach it, even if no client can. Each server therefore
  * monitors its path to the load balancer that holds the internal VIP, and a writer that is the only one without such a
- * path steps down. See docs/postgresql.md.
+ * path steps down. See docs/databases.md.
  *
  * If every server accepts clients, the servers monitor each other instead. The daemon must wait for a peer that may be in
  * a garbage collection pause, but a kernel that answers no ping is known to be unreachable.

@@ -13,9 +13,6 @@ import {
 } from "../../base/fields.ts";
 import { RECEIVER_NAMES } from "./receivers.ts";
 
-const RECEIVER_EFFECT =
-  "reload: Only Alertmanager restarts. Adding `alerts` installs the monitoring packages, and removing it deletes the stored metrics";
-
 // Alertmanager treats addresses as templates, so they must not contain braces.
 const addressSchema = (example: string) =>
   patternStringSchema(/^[\w+'=-]+(\.[\w+'=-]+)*@[a-z\d-]+(\.[a-z\d-]+)*$/i, "an email address", example);
@@ -26,34 +23,34 @@ const emailSchema = section(
   {
     to: listOf(addressSchema("ops@acme.example"), "email addresses").register(docs, {
       description: "A list of the addresses that receive [alerts](monitor.md#turn-on-alerts)",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     from: addressSchema("cluster@acme.example").register(docs, {
       description: "The sender's address",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     host: patternStringSchema(/^[a-z\d][a-z\d.-]*$/i, "a host name or IPv4 address", "smtp.acme.example").register(
       docs,
       {
         description: "The SMTP server",
-        effect: RECEIVER_EFFECT,
+        effect: "reload",
       },
     ),
     port: portSchema(587)
       .default(587)
-      .register(docs, { description: "The SMTP port. 465 uses implicit TLS", effect: RECEIVER_EFFECT }),
+      .register(docs, { description: "The SMTP port. 465 uses implicit TLS", effect: "reload" }),
     tls: booleanSchema().default(true).register(docs, {
       description: "Set `false` for a relay without STARTTLS",
       limits: "must be `true` with `user`",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     user: text("the SMTP user", "acme")
       .optional()
-      .register(docs, { description: "The SMTP user", default: "no login", effect: RECEIVER_EFFECT }),
+      .register(docs, { description: "The SMTP user", default: "no login", effect: "reload" }),
     password: secret("the SMTP password, as a secret,").optional().register(docs, {
       description: "The SMTP password; **secret**",
       default: "**required** with `user`",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
   },
   { hidden: true },
@@ -67,12 +64,12 @@ const telegramSchema = section(
   {
     token: secretSchema("the bot's token").register(docs, {
       description: "The token of a Telegram bot; **secret**",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     chatId: z
       .number()
       .register(fieldDescriptions, { what: "the numeric ID of a Telegram chat", example: "-1001234567890" })
-      .register(docs, { description: "The numeric ID of the chat that the bot writes to", effect: RECEIVER_EFFECT }),
+      .register(docs, { description: "The numeric ID of the chat that the bot writes to", effect: "reload" }),
   },
   { hidden: true },
 );
@@ -83,11 +80,11 @@ const pushoverSchema = section(
   {
     token: secretSchema("the application's token").register(docs, {
       description: "The API token of a Pushover application; **secret**",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     userKey: secretSchema("the user or group key").register(docs, {
       description: "The key of the Pushover user or group; **secret**",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
   },
   { hidden: true },
@@ -100,23 +97,23 @@ const alertsSchema = section(
     email: emailSchema.optional(),
     webhook: secretSchema("the webhook's URL").optional().register(docs, {
       description: "A URL that receives alerts in Alertmanager's JSON format; **secret**",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     slack: secretSchema("the webhook's URL")
       .optional()
-      .register(docs, { description: "The URL of a Slack incoming webhook; **secret**", effect: RECEIVER_EFFECT }),
+      .register(docs, { description: "The URL of a Slack incoming webhook; **secret**", effect: "reload" }),
     discord: secretSchema("the webhook's URL")
       .optional()
-      .register(docs, { description: "The URL of a Discord webhook; **secret**", effect: RECEIVER_EFFECT }),
+      .register(docs, { description: "The URL of a Discord webhook; **secret**", effect: "reload" }),
     teams: secretSchema("the workflow's URL").optional().register(docs, {
       description: "The URL of a Microsoft Teams workflow; **secret**",
       limits: "needs Debian 13 on the load balancers",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     telegram: telegramSchema.optional(),
     pagerduty: secretSchema("the integration key").optional().register(docs, {
       description: "The integration key for PagerDuty's Events API v2; **secret**",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
     pushover: pushoverSchema.optional(),
     criticalOnly: listOf(
@@ -127,11 +124,11 @@ const alertsSchema = section(
       .optional()
       .register(docs, {
         description: "A list of the receivers that get no warnings, such as `[pagerduty]`",
-        effect: RECEIVER_EFFECT,
+        effect: "reload",
       }),
     heartbeat: secretSchema("the heartbeat's URL").optional().register(docs, {
       description: "A URL that is called every two minutes while alerts can be delivered; **secret**",
-      effect: RECEIVER_EFFECT,
+      effect: "reload",
     }),
   },
   { mayBeNone: true, hidden: true },
@@ -145,16 +142,14 @@ export const monitoringSchema = section("a map of monitoring settings", "{ from:
     .default([])
     .register(docs, {
       description:
-        "A list of the IPv4 and IPv6 networks that may read [HAProxy's metrics](monitor.md) on port 8404 of the load balancers' external addresses. On existing hosts, HAProxy enforces the list, and you must open the port in your own firewall",
-      effect:
-        "handover: HAProxy starts or stops listening for monitoring requests on the load balancers' external addresses",
+        "A list of the networks that may read [HAProxy's metrics](monitor.md#use-your-own-prometheus). On existing hosts, open port 8404 yourself",
+      effect: "handover",
     }),
   exposeServers: booleanSchema().default(false).register(docs, {
     description:
-      "Set `true` to let `monitoring.from` [scrape every server](monitor.md#use-your-own-prometheus) through the load balancers",
+      "Lets `monitoring.from` [scrape every server](monitor.md#use-your-own-prometheus) through the load balancers",
     limits: "not on existing hosts",
-    effect:
-      "handover: HAProxy starts or stops forwarding requests to the node exporters, which are installed if necessary",
+    effect: "handover",
   }),
   alerts: alertsSchema.optional(),
 }).prefault({});

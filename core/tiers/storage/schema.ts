@@ -10,8 +10,7 @@ import {
   wholeNumber,
 } from "../../base/fields.ts";
 
-const VOLUME_EFFECT =
-  "nothing: Existing volumes keep their setting. A data node that `mayReplace` recreates gets a new volume with the new setting, and copies the data from the other data node";
+const VOLUME_EFFECT = "nothing: Applies when `mayReplace` recreates a data node";
 
 const MAX_SIZE_GIB = 16384;
 
@@ -25,16 +24,13 @@ export const storageSchema = section("a map that describes the shared storage", 
     .register(docs, {
       description: "[Your own NFS export](storage.md#use-your-own-nfs-server), instead of storage servers",
       limits: "a host name or an IPv4 address; NFS version 4; no other key under `storage`",
-      effect:
-        "refused: The export can change only while no group has shared folders, and no files are copied. See [Move the files to other storage](storage.md#move-the-files-to-other-storage)",
+      effect: "refused: Unless [no folder is shared](storage.md#move-the-files-to-other-storage)",
     }),
   size: wholeNumber("a size in GiB", 1, MAX_SIZE_GIB, 50).optional().register(docs, {
-    description:
-      "The size of each of the two Cinder volumes, in GiB. On dedicated hosts, the size that each `disk` must at least have",
+    description: "The size of each volume, in GiB",
     default: "**required** without `nfs`",
     limits: "can only grow",
-    effect:
-      "reload: The volumes and the file system grow while they are in use. A smaller size is refused. On dedicated hosts, enlarge both disks first",
+    effect: "reload",
   }),
   disk: perDatacenterSchema(
     patternStringSchema(DISK_PATTERN, "the path of a disk in /dev/disk/by-id", "/dev/disk/by-id/virtio-shared"),
@@ -44,22 +40,17 @@ export const storageSchema = section("a map that describes the shared storage", 
       description: "The [empty disk](storage.md#on-dedicated-hosts) of each data node, optionally per datacenter",
       default: "**required** on dedicated hosts, without `nfs`",
       limits: "a path in `/dev/disk/by-id`; only on dedicated hosts",
-      effect:
-        "refused: A data node gets another disk only when its host is [reinstalled](storage.md#on-dedicated-hosts)",
+      effect: "refused: Except when the host is reinstalled",
     }),
   datacenters: listOf(text("the name of a datacenter", "dc1"), "two datacenters", "[dc1, dc2]")
     .optional()
     .register(docs, {
       description: "The two datacenters that store the data. The third datacenter gets the quorum node",
       default: "the keys of `disk`, or else the two datacenters with the lowest slots, excluding a witness",
-      limits: "not a witness; cannot be changed after creation",
-      effect:
-        "refused: To move a data node, change its datacenter's `availabilityZone` and list the server in `mayReplace`",
+      limits: "not a witness",
+      effect: "refused: Change the datacenter's zone instead",
     }),
-  ...buildServerSchemaFields("the storage servers", {
-    resizing:
-      "Servers are resized one at a time. Access to shared folders pauses while NFS moves to the other data node",
-  }),
+  ...buildServerSchemaFields(),
   volumeType: text("the name of a volume type", "ssd").optional().register(docs, {
     description: "The Cinder volume type",
     default: "the cloud's default type",
@@ -74,6 +65,6 @@ export const storageSchema = section("a map that describes the shared storage", 
     description: "Whether the shared folders are backed up",
     default: "`true` with `backup`",
     limits: "needs `backup`",
-    effect: "reload: Turning backups off does not delete existing backups",
+    effect: "reload",
   }),
 }).optional();

@@ -17,8 +17,6 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   title: string;
   /** The schemas of the stack file keys under `stores.NAME`, in addition to `flavor`, `bootVolume` and `image`. */
   settingSchemas: Keys;
-  /** Sizing advice or hardware requirements, appended to the description of `flavor`. */
-  flavorNote?: string;
   /**
    * The index of the block of internal IP addresses for this data store's servers. The index must be unique among
    * stores and never change. See core/plan/addresses.ts.

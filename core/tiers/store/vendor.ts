@@ -41,7 +41,7 @@ export function buildAptRepositorySchemaFields({
       description: `The version of the \`${packageName}\` package. \`ha-cluster patch\` does not change it`,
       ...(defaultVersion !== undefined && { default: `\`${defaultVersion}\` for a new store` }),
       limits: `${versions.limits}${forbidsDowngrade ? "; no downgrades" : ""}`,
-      effect: `restart: Servers restart one at a time, each after downloading the package and while the others are healthy${forbidsDowngrade ? ". A downgrade is refused" : ""}`,
+      effect: "restart",
     }),
     // No credentials, because the URL is shown in every preview.
     repository: patternStringSchema(
@@ -54,7 +54,7 @@ export function buildAptRepositorySchemaFields({
         description: `The URL of the vendor's apt repository or a mirror (suite \`${suite}\`, component \`main\`)`,
         default: `\`${url}\``,
         limits: "no credentials in the URL",
-        effect: "reload: `pulumi up` fails if a server cannot read the new apt repository",
+        effect: "reload",
       }),
     repositoryKey: patternStringSchema(
       PGP_PUBLIC_KEY_PATTERN,
@@ -63,7 +63,7 @@ export function buildAptRepositorySchemaFields({
     ).register(docs, {
       description: "The public OpenPGP key that signs the repository",
       limits: "one ASCII-armored block",
-      effect: "reload: `pulumi up` fails if the new OpenPGP key does not verify the apt repository's signature",
+      effect: "reload",
     }),
   };
 }

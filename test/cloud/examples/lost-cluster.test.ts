@@ -16,10 +16,12 @@ import { cluster, lab, stackFile } from "../harness/support.ts";
 
 /** The runbook's code blocks, for the stack `test` instead of `acme`. */
 const RUNBOOK = [
-  ...readFileSync(join(ROOT, "docs", "rebuild-a-lost-cluster.md"), "utf8").matchAll(/^```\n([^]*?)^```/gm),
+  ...readFileSync(join(ROOT, "docs", "recover.md"), "utf8")
+    .split("## Rebuild a lost cluster\n")[1]!
+    .matchAll(/^```\n([^]*?)^```/gm),
 ].map(([, block]) => block!.replaceAll("acme", "test"));
 
-describe("docs/rebuild-a-lost-cluster.md, after the loss of every server, the project folder and the state", () => {
+describe("the runbook in docs/recover.md, after the loss of every server, the project folder and the state", () => {
   const folder = temporaryFolder();
   const project = join(folder.path, "project");
   const gitUrl = join(folder.path, "project.git");

@@ -107,5 +107,5 @@ export async function openTestStack(file: StackFile, folder: string, checkout = 
   });
 }
 
-/** Any warning of Pulumi but the one that the OpenStack provider prints in every run; see docs/cloud-requirements.md. */
+/** Any warning of Pulumi but the one that the OpenStack provider prints in every run; see docs/clouds.md. */
 export const AVOIDABLE_WARNING = /(?<!provider config )warning:(?! provider config warning: .*use_?octavia)/i;

@@ -62,7 +62,7 @@ describe("a client keeps its lock and its writes through faults", () => {
 });
 
 describe("a split brain", () => {
-  test("verify reports it, and the steps in docs/storage.md resolve it", async () => {
+  test("verify reports it, and the steps in docs/recover-a-database.md resolve it", async () => {
     const checksums = await writeTestFiles();
     const { primary, secondary } = await waitForRedundancy();
     const setMaintenance = (value: boolean) =>

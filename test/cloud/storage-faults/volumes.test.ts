@@ -76,7 +76,7 @@ describe("a client keeps its lock and its writes when a data node or its volume 
         `dd if=/dev/zero of=${UPLOADS}/filler3 bs=1M count=1 conv=fsync`,
       );
       assert.match(stderr, /No space left on device/);
-      // The commands from docs/storage.md.
+      // The commands from docs/recover-a-database.md.
       await lab.sshOrThrow(primary, "crm_resource --resource drbd-clone --ban --promoted");
       await waitOnServer(secondary, IS_PRIMARY);
       await waitForWrites();

@@ -216,9 +216,9 @@ describe("the package, installed from the `npm pack` tarball", () => {
     assert.ok("@pulumi/pulumi" in manifest["peerDependencies"]! && !("@pulumi/pulumi" in manifest["dependencies"]!));
   });
 
-  test("the type declarations accept the README's program and the examples, and reject misspelled names", async () => {
-    const readme = readFileSync(join(PACKAGE_ROOT, "README.md"), "utf8");
-    writeFileSync(join(project, "readme.ts"), /```ts\n(.*?)```/s.exec(readme)![1]!);
+  test("the type declarations accept the manual's program and the examples, and reject misspelled names", async () => {
+    const page = readFileSync(join(PACKAGE_ROOT, "docs", "teams.md"), "utf8");
+    writeFileSync(join(project, "readme.ts"), /```ts\n(.*?)```/s.exec(page)![1]!);
     const examples = readdirSync(join(PACKAGE_ROOT, "docs", "examples"))
       .filter((name) => name.endsWith(".yaml"))
       .map((name) => ({ ...readStackFile(join(PACKAGE_ROOT, "docs", "examples", name)).raw, rootSecret: "" }))

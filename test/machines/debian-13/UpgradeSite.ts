@@ -77,5 +77,5 @@ function recordActions() {
   const output: string[] = [];
   const log = (text: string): void => void output.push(text);
   const confirm = (warning: string): Promise<boolean> => Promise.resolve(output.push(warning) > 0);
-  return { output, actions: { guide: "docs/postgresql.md", log, confirm } };
+  return { output, actions: { guide: "docs/upgrade.md", log, confirm } };
 }

@@ -21,7 +21,7 @@ before(async () => {
 });
 after(() => site.close());
 
-/** The number of writes that the client makes in the five-second loss window documented in docs/redis.md. */
+/** The number of writes that the client makes in the five-second loss window documented in docs/databases.md. */
 const MAX_UNREPLICATED_WRITES = 500;
 
 const { cut, uncut, testAllFaults, testFullDisk } = storeFaults(

@@ -113,7 +113,7 @@ test("large transactions and an ALTER TABLE take no node out of rotation", async
   );
 });
 
-test("the schema changes of docs/galera.md let writes to other tables go on", async () => {
+test("the schema changes of docs/databases.md let writes to other tables go on", async () => {
   const writer = await cluster.waitForWriter();
   await sqlAsClient("ALTER TABLE orders ADD COLUMN paid BOOL, ALGORITHM = INSTANT");
   await assert.rejects(sqlAsClient("ALTER TABLE orders MODIFY total BIGINT, ALGORITHM = INSTANT"));

@@ -6,11 +6,14 @@ import { execOrThrow } from "../../../clients/process/exec.ts";
 import { PACKAGE_ROOT } from "../../../clients/project.ts";
 import { renderReference } from "../../../dev/renderReference.ts";
 
-test("docs/cli.md matches the command definitions", () => {
-  const path = join(PACKAGE_ROOT, "docs", "cli.md");
-  if (process.env.UPDATE_GOLDEN) writeFileSync(path, renderReference());
-  assert.equal(readFileSync(path, "utf8"), renderReference());
-});
+for (const page of ["cli.md", "configuration.md"])
+  test(`docs/${page} matches the definitions`, () => {
+    const path = join(PACKAGE_ROOT, "docs", page);
+    const expected = renderReference(readFileSync(path, "utf8"));
+    if (process.env.UPDATE_GOLDEN) writeFileSync(path, expected);
+    assert.match(expected, /<!-- end -->/);
+    assert.equal(readFileSync(path, "utf8"), expected);
+  });
 
 test("the top-level help loads no subcommand", async () => {
   const script = `process.argv = ["node", "ha-cluster", "--help"];

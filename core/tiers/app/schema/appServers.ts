@@ -14,12 +14,9 @@ import {
   wholeNumber,
 } from "../../../base/fields.ts";
 import { applicationHostSchema } from "../../../hosts/schema/existingHosts.ts";
-import { appOptionsSchema, STARTUP_EFFECT } from "../options.ts";
+import { appOptionsSchema } from "../options.ts";
 
-const VARIABLE_EFFECT =
-  "restart: Applications drain and restart one at a time. If the build reads the variable, then run `ha-cluster rebuild`";
-const WORKER_EFFECT =
-  "reload: Each server restarts the background workers whose command changed, and stops removed workers. Workers also restart with every application release";
+const WORKER_EFFECT = "reload: The worker restarts";
 
 /** The highest number of an IP address block (slot). Even the largest internal network has fewer blocks. */
 const MAX_ADDRESS_SLOTS = 2200;
@@ -45,10 +42,9 @@ const workerSchema = z
         effect: WORKER_EFFECT,
       }),
       singleton: booleanSchema().optional().register(docs, {
-        description: "Set `true` to run the worker [on one elected server](workers.md#run-a-worker-on-one-server)",
+        description: "Set `true` to run the worker [on one elected server](jobs.md#run-a-worker-on-one-server)",
         default: "`false`",
-        effect:
-          "reload: Each server in turn stops the worker and joins its election, or leaves the election and starts the worker. The application does not restart",
+        effect: "reload",
       }),
     }),
   ])
@@ -62,27 +58,24 @@ export const appServersSchema = mapOf(
     runtime: text("the name of a runtime", "python").default("python").register(docs, {
       description: "The application's runtime",
       limits: "`container`, `java`, `node`, `php`, `python`, `rails` or `static`",
-      effect:
-        "refused: An application release is built for one runtime. Add a server group with the new runtime, then point the services to that group. Only `python`, `node` and `static` can replace each other in place",
+      effect: "refused: Add a group instead. Only `python`, `node` and `static` can replace each other",
     }),
     processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4).optional().register(docs, {
-      description:
-        "The number of application processes on each server. `processes` × `threads` determines how many [concurrent requests](capacity.md#workers) a server handles",
+      description: "The number of [application processes](capacity.md#concurrent-requests) on each server",
       default: "sized for the server; `2` if `threads` is set",
       limits: "not for Java; `processes` × `threads` is at least 2",
-      effect: STARTUP_EFFECT,
+      effect: "restart",
     }),
     threads: wholeNumber("a number of threads", 1, MAX_THREADS, 12).optional().register(docs, {
-      description: "The number of threads per process. Each thread handles one request at a time",
+      description: "The number of threads per process",
       default: "sized for the server; `12` if `processes` is set",
       limits: "not for PHP",
-      effect: STARTUP_EFFECT,
+      effect: "restart",
     }),
     port: portSchema(8080).default(DEFAULT_APP_PORT).register(docs, {
-      description: "The port on which the servers receive requests from the load balancers",
+      description: "The port on which the servers receive requests",
       limits: "not 22, 920 or 9201; with `static`, also not 9202",
-      effect:
-        "restart: Each application server listens on the new port and redirects the old port to it. The load balancers then switch to the new port one at a time, and the redirects are removed. The change is refused for existing `hosts`, whose firewall is not managed: add a group with the new port instead",
+      effect: "restart: Refused on existing hosts",
     }),
     perDatacenter: perDatacenterSchema(wholeNumber("a number of servers", 0, 20, 1), "a number of servers")
       .default(1)
@@ -90,41 +83,35 @@ export const appServersSchema = mapOf(
         description:
           "The number of servers in each datacenter, as one number or a map by datacenter. A map may [leave out datacenters](change-a-cluster.md#small-groups)",
         limits: "0 to 20; at least one server in all",
-        effect:
-          "come and go: New servers copy the current release from another server of the group before they receive requests. A run must keep at least one of the group's servers",
+        effect: "come and go: One of the group's servers must stay",
       }),
-    ...buildServerSchemaFields("the group's servers", { resizing: "Servers are drained and resized one at a time" }),
+    ...buildServerSchemaFields(),
     slots: listOf(wholeNumber("a slot", 1, MAX_ADDRESS_SLOTS, 1), "slots", "[1]")
       .optional()
       .register(docs, {
-        description:
-          "A list of the group's address slots. Each slot has addresses for ten servers per datacenter, and the slots are filled in order",
+        description: "A list of the group's address slots, each for ten servers per datacenter",
         default: "the deployed slots; for a new group, the lowest free slots",
-        limits: `1 to ${MAX_ADDRESS_SLOTS}, unique; cannot be changed after creation`,
-        effect:
-          "refused: A group's slot numbers determine its servers' IP addresses, and cannot be changed after creation",
+        limits: `1 to ${MAX_ADDRESS_SLOTS}, unique`,
+        effect: "refused",
       }),
     serversNamed: text("the name prefix of the group's servers", "app").optional().register(docs, {
-      description:
-        "The prefix of the group's server names. When you rename a group, set this key to its original name to keep its servers",
+      description: "The prefix of the servers' names, which must stay when you rename the group",
       default: "the group's name",
       limits: "a valid group name that no other group uses",
-      effect:
-        "refused: Server names cannot be changed after creation. When you rename an application group, set `serversNamed` to the old name to keep its servers",
+      effect: "refused",
     }),
     release: text("the path of a folder or an archive with the application", "./shop").optional().register(docs, {
       description:
-        "The folder or archive that `pulumi up` deploys, relative to the stack file, or a [container image](containers.md) or the folder of its Dockerfile",
+        "The folder, archive or [container image](containers.md) to deploy. Paths are relative to the stack file",
       default: "none: the servers run a sample application until you deploy manually",
       limits: "a folder, `.tar`, `.tar.gz`, `.tgz`, `.zip`, `.war` or `.jar`",
-      effect:
-        "restart: Application servers drain and switch to the new release one at a time. If the release fails to load or respond, that server keeps the old release and `pulumi up` stops. If `release` is removed, servers keep their current release",
+      effect: "restart: Removing it keeps the current release",
     }),
     keepReleases: wholeNumber("a number of releases", 2, 100, 10).optional().register(docs, {
-      description: "The number of deployed releases that each server keeps for [rollbacks](deploy.md#roll-back)",
+      description:
+        "The number of deployed releases that each server keeps for [rollbacks](deploy.md#run-commands-read-logs-and-roll-back)",
       default: "`5`",
-      effect:
-        "reload: Nothing restarts. If `keepReleases` is lowered, each server immediately deletes its oldest application releases, except the current and the previous one",
+      effect: "reload: A lower value deletes releases at once",
     }),
     ...appOptionsSchema.shape,
     workers: mapOf(
@@ -135,15 +122,14 @@ export const appServersSchema = mapOf(
       .optional()
       .register(docs, {
         description:
-          "A [background worker](workers.md) for each server, such as `php artisan queue:work`, or a map of the keys below",
+          "A [background worker](jobs.md#background-workers) for each server, such as `php artisan queue:work`, or a map of the keys below",
         limits: "one line; needs `release`; the name consists of lowercase letters, digits and hyphens",
         effect: WORKER_EFFECT,
       }),
     migrate: text("a command", "php artisan migrate --force").optional().register(docs, {
-      description:
-        "A database migration command. One server runs it in the folder of each new release, before any server switches to that release",
+      description: "A command that one server runs in each new release, before any switches to it",
       limits: "one line; must finish within 10 minutes; needs `release`",
-      effect: "nothing: The new migration command first runs when the next application release is deployed",
+      effect: "nothing",
     }),
     environment: mapOf(
       text("a setting of the application", "production"),
@@ -152,10 +138,9 @@ export const appServersSchema = mapOf(
     )
       .optional()
       .register(docs, {
-        description:
-          "An environment variable of the application. It overrides a [provided variable](deploy.md#environment-variables) of the same name. `${NAME}` [refers to](deploy.md#refer-to-other-variables) a provided variable or a secret",
+        description: "An [environment variable](deploy.md#environment-variables)",
         limits: "one line; not `LISTEN_ADDRESS`, `LISTEN_PORT` or `RELEASE`",
-        effect: VARIABLE_EFFECT,
+        effect: "restart",
       }),
     secrets: mapOf(
       secret("a setting of the application, as a secret,"),
@@ -165,17 +150,14 @@ export const appServersSchema = mapOf(
     )
       .optional()
       .register(docs, {
-        description:
-          "An environment variable with a **secret** value. Set it with `pulumi config set --secret --path 'ha-cluster:appServers.app.secrets.SECRET_KEY_BASE' <FILE`",
+        description: "An environment variable; **secret**",
         limits: "one line",
-        effect: VARIABLE_EFFECT,
+        effect: "restart",
       }),
     uses: listOf(text("the name of a store", "redis"), "stores").default([]).register(docs, {
-      description:
-        "A list of the [stores](#stores) that the application uses. For each store, it gets the variables `NAME_HOST`, `NAME_PORT`, `NAME_PASSWORD` and, except for Redis, `NAME_USER`",
+      description: "A list of the [stores](stores.md) whose variables the application gets",
       limits: "defined in `stores`; not with `hosts`",
-      effect:
-        "restart: Once the data stores are healthy, applications restart one at a time with the stores' connection settings in their environment",
+      effect: "restart",
     }),
     shared: listOf(text("the path of a folder in the release", "wp-content/uploads"), "folders")
       .optional()
@@ -183,24 +165,21 @@ export const appServersSchema = mapOf(
         description:
           "A list of writable folders, relative to the release, that the group's servers keep on the [shared storage](storage.md)",
         limits: "needs `storage`; not nested; not with `hosts`",
-        effect:
-          "restart: Applications drain and restart one at a time. The existing files of a new shared folder are copied to the storage, and the files of a removed folder stay on the storage. To remove the key, deploy `shared: []` first",
+        effect: "restart: Deploy `[]` before you remove it",
       }),
     readsPasswordFile: booleanSchema().default(false).register(docs, {
       description:
-        "Set `true` if the application reads the database password from the file in `DATABASE_PASSWORD_FILE` each time it connects. `DATABASE_PASSWORD` is then not set, and a password rotation does not restart the application",
+        "Set `true` if the application reads `DATABASE_PASSWORD_FILE` for each connection, instead of `DATABASE_PASSWORD`, so that a rotation needs no restart",
       limits: "not with `hosts` or PostgreSQL",
-      effect:
-        "restart: Applications restart one at a time with `DATABASE_PASSWORD_FILE` instead of `DATABASE_PASSWORD`, or the reverse. The release must read that variable, and can be deployed in the same run",
+      effect: "restart",
     }),
     addresses: listOf(text("an IPv4 address", "198.51.100.31"), "IPv4 addresses", "[198.51.100.31, 198.51.100.32]")
       .optional()
       .register(docs, {
         description: "A list of application servers that receive traffic, but that ha-cluster does not manage",
         limits:
-          "IPv4 addresses, including loopback, or fully qualified [DNS names](load-balancing.md#servers-that-ha-cluster-does-not-manage)",
-        effect:
-          "handover: Only the load balancers are reconfigured. [Switching a group between `addresses` and `hosts`](change-a-cluster.md#change-existing-application-hosts) takes one `pulumi up`",
+          "IPv4 addresses, including loopback, or fully qualified [DNS names](existing-hosts.md#servers-that-ha-cluster-does-not-manage)",
+        effect: "handover: Replacing it with `hosts` needs other machines",
       }),
     hosts: mapOf(applicationHostSchema, "a map of hosts by name", "{ web1: { datacenter: dc1, … } }").optional(),
   }),

@@ -97,7 +97,7 @@ export function checkVrrpPasswordRotation(
       path: isRootRotation ? "rootSecret" : "secretVersions.vrrpPassword",
       cause:
         "cannot be changed in this run, because it changes the VRRP password and no VRRP instance without a password stays unchanged. During the rollout, the load balancers would lose contact and two would hold the VIPs",
-      hint: `${isRootRotation ? "restore the former root secret" : `set it back to ${versions.vrrpPassword[0]!}`}, then change it in a separate run. On IPv4-only existing hosts, every instance uses the password; see docs/rotate-secrets.md`,
+      hint: `${isRootRotation ? "restore the former root secret" : `set it back to ${versions.vrrpPassword[0]!}`}, then change it in a separate run. On IPv4-only existing hosts, every instance uses the password; see docs/existing-hosts.md`,
     },
   ];
 }

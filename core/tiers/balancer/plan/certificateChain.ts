@@ -18,7 +18,7 @@ const ANY_KEY_USAGE_OID = "2.5.29.37.0";
 const MIN_KEY_BITS = { modulus: 2048, curve: 224 };
 
 export const NEW_CERTIFICATE_HINT =
-  "request it from your certificate authority, and set the certificate and its key as described in docs/configuration.md";
+  "request it from your certificate authority, and set the certificate and its key as described in docs/load-balancing.md";
 
 /** Parses the certificates in a PEM text, and ignores any private key. */
 export function parseCertificates(pem: string): X509Certificate[] {

@@ -20,15 +20,16 @@ const acmeSchema = section(
       ),
       "DNS names",
     ).register(docs, {
-      description: "The DNS names of a certificate that the load balancers [order and renew](acme.md)",
+      description:
+        "The DNS names of a certificate that the load balancers [order and renew](load-balancing.md#automatic-certificates)",
       default: "**required** with `acme`",
       limits: "1 to 100 names; no wildcards",
-      effect: "handover: The current certificate is served until the CA has issued a new one",
+      effect: "handover",
     }),
     email: patternStringSchema(/^\w[\w.+-]*@[\w-]+(\.[\w-]+)+$/, "an email address", "ops@example.com").register(docs, {
       description: "The contact address with which the ACME account is created",
       default: "**required** with `acme`",
-      effect: "reload: An existing ACME account keeps its contact address",
+      effect: "reload: An existing account keeps its address",
     }),
     directory: patternStringSchema(
       /^https:\/\/[a-z0-9][a-z0-9.-]*(:\d+)?\/[\w./~%-]*$/,
@@ -37,8 +38,8 @@ const acmeSchema = section(
     )
       .default("https://acme-v02.api.letsencrypt.org/directory")
       .register(docs, {
-        description: "The CA's ACME directory. Using it accepts the CA's terms of service",
-        effect: "reload: The current certificate is served until the new CA has issued one",
+        description: "The CA's ACME directory",
+        effect: "reload",
       }),
   },
 ).optional();
@@ -55,8 +56,7 @@ export const certificatesSchema = mapOf(
         .optional()
         .register(docs, {
           default: "**required** without `acme`",
-          description:
-            "The server certificate in PEM format, followed by its issuers in order. It is not secret, and must not contain the private key",
+          description: "The server certificate in PEM format, followed by its issuers, without the private key",
           limits:
             "currently valid for server authentication; has a DNS name; RSA with at least 2048 bits, or ECDSA P-256 or P-384; no SHA-1",
           effect: "handover",

@@ -15,8 +15,7 @@ import {
   wholeNumber,
 } from "../../../base/fields.ts";
 
-const PROTOCOL_EFFECT =
-  "handover: The servers must accept the old and the new protocol until all load balancers are updated";
+const PROTOCOL_EFFECT = "handover: Servers must accept both protocols meanwhile";
 
 /* The keys that select HAProxy features; see docs/load-balancing.md. */
 
@@ -63,20 +62,19 @@ const UNMANAGED_ONLY = "only for a group with `addresses`";
 /** The keys of a service that configure its HAProxy backend. */
 export const backendOptionsSchema = z.object({
   balance: oneOf("roundrobin", "leastconn", "source", "uri", "first").register(docs, {
-    description:
-      "The balancing algorithm. `source` keeps each client address [on one server](load-balancing.md#stickiness)",
+    description: "The balancing algorithm",
     default: "`roundrobin`; for TCP or with `maxConnectionsPerServer`, `leastconn`",
     limits: "`roundrobin`, `leastconn`, `source`, `first` or, for HTTP, `uri`",
-    effect: "handover: Clients may move to another server",
+    effect: "handover",
   }),
   weights: mapOf(wholeNumber("a weight", 1, 256, 2), "a map of weights by server or datacenter", "{ dc1: 2 }")
     .optional()
     .register(docs, {
       description:
-        "The weight of a [server or of a datacenter's servers](load-balancing.md#weights-and-backup-servers)",
+        "The weight of a datacenter's servers, or of a server by its ID, host name or address, which takes precedence",
       default: "`1`",
       limits: "1 to 256",
-      effect: "handover: With `balance: source`, some clients move to another server",
+      effect: "handover",
     }),
   backupServers: listOf(text("a server or datacenter", "dc3"), "servers or datacenters").optional().register(docs, {
     description: "A list of the servers or datacenters that receive traffic only while all other servers are down",
@@ -87,7 +85,7 @@ export const backendOptionsSchema = z.object({
     .register(docs, {
       description: "The name of a cookie that keeps every browser [on one server](load-balancing.md#stickiness)",
       default: "only visitors with a session get such a cookie",
-      effect: "handover: With a new cookie name, every browser is assigned a server again",
+      effect: "handover",
     }),
   httpReuse: oneOf("never", "safe", "aggressive", "always").register(docs, {
     description: "Which requests may [reuse a connection to a server](load-balancing.md#connection-reuse)",
@@ -131,14 +129,14 @@ export const backendOptionsSchema = z.object({
     .register(docs, {
       description: "The `Strict-Transport-Security` header of HTTPS responses, such as `max-age=31536000`",
       limits: "needs `https`",
-      effect: "handover: Browsers remember the old value until it expires. To revoke it, set `max-age=0`",
+      effect: "handover: To revoke it, set `max-age=0`",
     }),
   redirects: listOf(redirect, "redirects", "[{ path: /old, location: /new }]").optional().register(docs, {
     description: "A list of [redirects](load-balancing.md#redirects). The first match applies",
     effect: "handover",
   }),
   compression: booleanSchema().optional().register(docs, {
-    description: "Whether to compress HTML, CSS, JavaScript, JSON, XML, SVG and plain text responses with gzip",
+    description: "Whether to compress text responses with gzip",
     default: "`false`",
     effect: "handover",
   }),
@@ -149,13 +147,12 @@ export const backendOptionsSchema = z.object({
   )
     .optional()
     .register(docs, {
-      description:
-        "The HTML that replaces HAProxy's own page for a status. The application's responses are not replaced",
+      description: "The HTML that replaces HAProxy's own page for a status, but not the application's",
       limits: "for 403, 429, 500, 502, 503 and 504; at most 14,000 bytes",
       effect: "handover",
     }),
   maintenance: booleanSchema().optional().register(docs, {
-    description: "Whether every request gets the [503 page](load-balancing.md#error-and-maintenance-pages)",
+    description: "Whether every request gets the [503 page](load-balancing.md#maintenance-pages)",
     default: "`false`",
     effect: "handover",
   }),
@@ -171,10 +168,10 @@ export const backendOptionsSchema = z.object({
   }),
   deny: networkList().optional().register(docs, {
     description: "A list of the networks that are refused, even if in `allow`",
-    effect: "handover: Open TCP connections and WebSockets of a denied client continue for up to ten minutes",
+    effect: "handover: Open connections continue for up to ten minutes",
   }),
   basicAuth: passwordsByUser().optional().register(docs, {
-    description: "A user's password. If there are users, every request needs HTTP basic authentication",
+    description: "A user's password for HTTP basic authentication",
     limits: "a secret",
     effect: "handover",
   }),
@@ -215,17 +212,16 @@ export const backendOptionsSchema = z.object({
 export const haproxySchema = section("a map of HAProxy settings", "{ maxHeaderSize: 32768 }", {
   maxHeaderSize: wholeNumber("a number of bytes", 8192, 65_536, 32_768).optional().register(docs, {
     description:
-      "The total size of the headers of a request or response, in bytes, that HAProxy and the application runtimes must accept. Each active connection uses up to about twice as much memory",
+      "The total bytes of a request's or response's headers. Each connection uses up to twice as much memory",
     default: "about 15,000 in HAProxy, and 8,190 in most runtimes",
-    effect:
-      "restart: The load balancers are updated first. Applications whose runtime limits the header size then restart",
+    effect: "restart",
   }),
   accessLogDays: wholeNumber("a number of days", 0, 365, 30).optional().register(docs, {
-    description: "How many days the load balancers keep the [access log](access-log.md). `0` turns it off",
+    description:
+      "How many days the load balancers keep the [access log](load-balancing.md#access-log). `0` turns it off",
     default: "`14`; existing hosts log to their syslog",
     limits: "on existing hosts, only `0`",
-    effect:
-      "handover: Older requests are deleted at once, and `0` deletes them all. The VIPs move only for a change from or to `0`",
+    effect: "handover: Older requests are deleted at once",
   }),
   normalizePaths: booleanSchema().default(true).register(docs, {
     description: "Whether `paths` also match [other spellings of a path](load-balancing.md#path-normalization)",
@@ -234,7 +230,7 @@ export const haproxySchema = section("a map of HAProxy settings", "{ maxHeaderSi
   }),
   acceptProxyFrom: networkList().optional().register(docs, {
     description:
-      "A list of the networks of upstream proxies that start every connection to a service with a PROXY protocol header. `clients.connections` does not apply to them",
+      "A list of the networks of proxies that always send a PROXY protocol header. `clients.connections` doesn't limit them",
     limits: "must not cover all addresses",
     effect: "handover",
   }),

@@ -5,36 +5,30 @@ export const vipsSchema = mapOf(
     ipv4: text("an IPv4 address", "203.0.113.100").optional().register(docs, {
       description: "The VIP's IPv4 address",
       limits: "inside `external.vipRanges`; not used for anything else",
-      effect: "handover: Clients that still connect to the VIP's old IPv4 address get no response",
+      effect: "handover",
     }),
     ipv6: text("an IPv6 address", '"2001:db8:45:67bb::1"').optional().register(docs, {
       description: "The IPv6 address. Add it to [roll out IPv6](roll-out-ipv6.md)",
       limits: "the same as for `ipv4`; needs `external.ipv6`",
-      effect:
-        "handover: Adding an IPv6 address makes the VIP reachable over IPv6. Clients that still connect to a removed address get no response",
+      effect: "handover",
     }),
     slot: wholeNumber("a VIP slot", 1, 10, 2).optional().register(docs, {
-      description:
-        "A number that identifies the VIP's [floating IP and IPv6 address](routed-network.md#add-rename-or-remove-a-vip)",
+      description: "A number that identifies the VIP's [floating IP and IPv6 address](clouds.md#routed-network)",
       default: "`1`",
       limits: "unique; only with `external.routed`, instead of `ipv4` and `ipv6`",
-      effect:
-        "handover: The VIP gets the public addresses of the new slot. The floating IP of a slot without a VIP is released",
+      effect: "handover: An unused slot's floating IP is released",
     }),
     primary: booleanSchema().optional().register(docs, {
-      description:
-        "Marks the VIP that VRRP advertisements carry. The choice does not affect clients, and you can change it later",
+      description: "Marks the VIP that VRRP advertisements carry, which doesn't affect clients",
       default: "`true` if there is only one VIP, otherwise `false`",
       limits: "`true` for exactly one VIP, which must have `ipv4`",
-      effect:
-        "handover: Changing the primary VIP does not affect clients, because the load balancers still exchange VRRP advertisements on the internal network",
+      effect: "handover",
     }),
     advertised: booleanSchema().optional().register(docs, {
-      description:
-        "Whether VRRP advertisements also carry this VIP's IPv4 address. Only needed to match an existing keepalived.conf with several addresses in `virtual_ipaddress`",
+      description: "Whether advertisements also carry this VIP, to match an existing keepalived.conf",
       default: "the value of `primary`",
       limits: "cannot be `false` for the primary VIP; `true` needs `ipv4`",
-      effect: "handover: Changing which VIPs are listed in VRRP advertisements does not affect clients",
+      effect: "handover",
     }),
   }),
   "a map of VIPs by name",

@@ -16,7 +16,7 @@ const extraVrrpLines = (instance: string) =>
   listOf(text("a line of keepalived.conf", "garp_master_delay 2"), "keepalived.conf lines")
     .optional()
     .register(docs, {
-      description: `A list of lines to add to the ${instance} \`vrrp_instance\`. keepalived validates them on each load balancer before any file changes`,
+      description: `A list of lines to add to the ${instance} \`vrrp_instance\``,
       limits: "no setting that ha-cluster writes itself, and no `nopreempt` or `preempt_delay`",
       effect: "handover",
     });
@@ -31,33 +31,32 @@ export const vrrpSchema = section(
       .optional()
       .register(docs, {
         description:
-          "Seconds between VRRP advertisements. A failover takes about three intervals. You get a warning if that is more than 10 s",
+          "Seconds between VRRP advertisements, which determine the [failover time](fail-over.md#when-the-vips-move)",
         default: "`0.3`; `1` on existing hosts, with `version: 2` or with a `password`",
         limits: "0.1 to 10; whole seconds, or hundredths of a second below 1",
         effect: "handover",
       }),
     firstRouterId: wholeNumber("a virtual router ID", 1, 253, 51).default(51).register(docs, {
       description: "The first of three consecutive virtual router IDs",
-      effect: "handover: Every VRRP router ID that is not set in `vrrp.routerIds` changes; see `vrrp.routerIds.ipv4`",
+      effect: "handover",
     }),
     routerIds: section("a map of virtual router IDs", "{ ipv4: 51, ipv6: 52, internal: 53 }", {
       ipv4: routerId(51).register(docs, {
         description: "The virtual router ID of the external IPv4 VRRP instance",
         default: "`firstRouterId`",
-        effect:
-          "handover: If all three VRRP router IDs change, `pulumi up` applies them in two steps, so that the load balancers always share one working VRRP instance",
+        effect: "handover",
       }),
       ipv6: routerId(52).register(docs, {
         description: "The virtual router ID of the external IPv6 VRRP instance",
         default: "`firstRouterId` + 1",
         limits: "differs from `ipv4`",
-        effect: "handover: Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`",
+        effect: "handover",
       }),
       internal: routerId(53).register(docs, {
         description: "The virtual router ID of the internal VRRP instance",
         default: "`firstRouterId` + 2",
         limits: "differs from the two external router IDs, except on existing hosts",
-        effect: "handover: Changing all three VRRP router IDs at once takes two steps; see `vrrp.routerIds.ipv4`",
+        effect: "handover",
       }),
     }).prefault({}),
     version: wholeNumber("a VRRP version", 2, 3, 2).optional().register(docs, {
@@ -68,8 +67,7 @@ export const vrrpSchema = section(
       effect: "handover",
     }),
     authentication: booleanSchema().default(true).register(docs, {
-      description:
-        "Whether VRRP version 2 advertisements carry a password. Version 3 has no authentication (RFC 5798, section 9)",
+      description: "Whether version 2 advertisements carry a password. Version 3 has none",
       effect: "handover",
     }),
     password: secret("the VRRP password (a secret)").optional().register(docs, {
@@ -81,8 +79,7 @@ export const vrrpSchema = section(
     transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast").default("unicast").register(docs, {
       description: "How IPv4 VRRP advertisements are sent. IPv6 always uses unicast",
       limits: "`unicast` or `multicast`",
-      effect:
-        "handover: `pulumi up` switches VRRP between unicast and multicast in two steps, or in one step if the cluster has IPv6, whose VRRP instance always uses unicast. The change is refused on existing hosts without IPv6",
+      effect: "handover: Refused on existing hosts without IPv6",
     }),
     extraLines: section("a map of lines by VRRP instance", "{ ipv4: [garp_master_delay 2] }", {
       ipv4: extraVrrpLines("external IPv4"),

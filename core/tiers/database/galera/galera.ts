@@ -52,28 +52,25 @@ export const galera: DatabaseEngine = {
     tls: DATABASE_TLS_SETTING,
     enforceInnodb: {
       schema: booleanSchema().register(docs, {
-        description:
-          "Whether [new tables must use InnoDB](storage-engines.md). Galera does not replicate the rows of other storage engines",
+        description: "Whether [new tables must use InnoDB](databases.md#tables-need-innodb-and-a-primary-key)",
         default: "`true`",
         limits: "Galera only",
-        effect: "reload: MariaDB does not restart. The new `enforceInnodb` value applies to new database connections",
+        effect: "reload",
       }),
     },
     writeSetCache: {
       schema: wholeNumber("a number of MiB", 128, 1_000_000, 4096).register(docs, {
-        description:
-          "The size in MiB of Galera's write-set cache. A returning node needs a full state transfer if it has missed more than this",
+        description: "The MiB of missed writes that a returning node can get without a full copy",
         default: "[follows the disk](database-settings.md#automatic-sizes)",
         limits: "Galera only",
-        effect:
-          "reload: MariaDB does not restart. The new size [waits for a restart](database-settings.md#pending-restarts)",
+        effect: "reload: Waits for `patch`",
       }),
     },
     mariabackupAbove: {
       schema: wholeNumber("a number of MiB", 0, 10_000_000, 1024).register(docs, {
         description: "Ignored, because every state transfer uses mariadb-backup",
         limits: "Galera only",
-        effect: "reload: Nothing changes, because `mariabackupAbove` is ignored",
+        effect: "reload",
       }),
     },
   },
@@ -138,7 +135,7 @@ export const galera: DatabaseEngine = {
   supportedDebianUpgrade: {
     from: "12",
     to: "13",
-    guide: "docs/change-a-cluster.md",
+    guide: "docs/upgrade.md",
     warning: "Once two databases are upgraded, the only way to roll back is to restore a backup",
   },
   quorumRecovery: {
@@ -215,6 +212,6 @@ function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
     const fix = args.endsWith("_unreplicated")
       ? "this is the original of a converted table: merge any rows that you still need, then drop it"
       : `do not use ALTER TABLE, which loses the rows. On this node, run: sudo ${SERVER_SCRIPTS_DIR}/galera-convert.sh ${args}`;
-    return { name: names.join("."), storage: storage!, rows: Number(rows), fix: `${fix} (docs/storage-engines.md)` };
+    return { name: names.join("."), storage: storage!, rows: Number(rows), fix: `${fix} (docs/databases.md)` };
   });
 }

@@ -8,10 +8,9 @@ export const EXTENSION_SETTING_DEFINITIONS: Record<string, EngineSettingDefiniti
       patternStringSchema(/^[a-z][a-z0-9_-]{0,62}$/, "the name of an extension", "pg_trgm"),
       "extensions",
     ).register(docs, {
-      description: "A list of [extensions](database-settings.md#postgresql-extensions) to create in every database",
+      description: "A list of [extensions](database-settings.md#settings) to create in every database",
       limits: "PostgreSQL only",
-      effect:
-        "reload: An extension that is removed from the list is not dropped. Adding or removing `pg_stat_statements` restarts the PostgreSQL nodes one at a time",
+      effect: "reload: `pg_stat_statements` restarts PostgreSQL",
     }),
   },
   extensionPackages: {
@@ -21,8 +20,7 @@ export const EXTENSION_SETTING_DEFINITIONS: Record<string, EngineSettingDefiniti
     ).register(docs, {
       description: "A list of Debian packages with extensions that are not part of PostgreSQL",
       limits: "PostgreSQL only; each name starts with `postgresql-`",
-      effect:
-        "reload: New packages are installed. A package that is removed from the list stays on the deployed servers",
+      effect: "reload",
     }),
   },
 };

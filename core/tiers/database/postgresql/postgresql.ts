@@ -34,7 +34,7 @@ const DEFAULT_POSTGRESQL_SETTINGS: PostgresqlSettings = {
 
 /**
  * The PostgreSQL engine: one primary and its standbys, managed by Patroni with a dedicated etcd. See
- * docs/postgresql.md.
+ * docs/databases.md.
  */
 export const postgresql: DatabaseEngine = {
   title: "PostgreSQL",
@@ -54,44 +54,38 @@ export const postgresql: DatabaseEngine = {
     tls: DATABASE_TLS_SETTING,
     strict: {
       schema: booleanSchema().register(docs, {
-        description:
-          "Whether writes wait while there is no standby, so that every acknowledged commit is on two servers. If `false`, the primary continues alone, and [failovers take longer](postgresql.md#failover)",
+        description: "Whether writes wait while there is no standby; see [Durability](databases.md#durability)",
         default: "`true` with three datacenters",
         limits: "PostgreSQL only; needs three datacenters",
-        effect:
-          "reload: Updating the first PostgreSQL node applies the new `strict` value to the whole database cluster",
+        effect: "reload",
       }),
       needsThreeDatacenters: "every write would block while either database is patched, resized or recreated",
     },
     leaderTtl: {
       schema: wholeNumber("a number of seconds", 7, 120, DEFAULT_POSTGRESQL_SETTINGS.leaderTtl).register(docs, {
         description:
-          "Seconds after which an unresponsive primary is replaced [at the latest](postgresql.md#failover). After half this time, a primary stops writing if it cannot reach its peers, or [switches over if only the load balancer cannot reach it](postgresql.md#a-primary-that-clients-cannot-reach)",
+          "Seconds after which an unresponsive primary is [replaced](databases.md#postgresql) at the latest. One that is cut off stops writing after half that",
         default: `\`${DEFAULT_POSTGRESQL_SETTINGS.leaderTtl}\``,
         limits: `PostgreSQL only; at least ${PATRONI_MIN_TTL} on Debian 13`,
-        effect:
-          "reload: Updating the first PostgreSQL node applies the new `leaderTtl` value to the whole database cluster",
+        effect: "reload",
       }),
     },
     failsafe: {
       schema: booleanSchema().register(docs, {
-        description:
-          "Whether the primary keeps accepting writes during an etcd outage, as long as it reaches all standbys (Patroni's `failsafe_mode`)",
+        description: "Whether the primary accepts writes without etcd, as long as it reaches all standbys",
         default: `\`true\` if \`leaderTtl\` is ${PATRONI_MIN_TTL} or more`,
         limits: "PostgreSQL only",
-        effect:
-          "reload: Updating the first PostgreSQL node applies the new `failsafe` value to the whole database cluster",
+        effect: "reload",
       }),
     },
     ...EXTENSION_SETTING_DEFINITIONS,
     watchdog: {
       schema: booleanSchema().register(docs, {
         description:
-          "Whether a [watchdog](postgresql.md#watchdog) resets the primary's server when Patroni hangs or is killed",
+          "Whether a [watchdog](databases.md#postgresql) resets the primary's server when Patroni hangs or is killed",
         default: "`false`",
         limits: "PostgreSQL only",
-        effect:
-          "restart: PostgreSQL nodes restart one at a time. The primary switches over to a standby before it restarts",
+        effect: "restart",
       }),
     },
   },
@@ -168,7 +162,7 @@ export const postgresql: DatabaseEngine = {
   supportedDebianUpgrade: {
     from: "12",
     to: "13",
-    guide: "docs/postgresql.md",
+    guide: "docs/upgrade.md",
     warning:
       "The first upgraded server stays empty until `ha-cluster upgrade-database` copies the data. Once a second one is recreated, the only way to roll back is to restore a backup",
     needsCopy: true,
@@ -211,7 +205,7 @@ export const postgresql: DatabaseEngine = {
           what: "watchdog",
           expected: "/dev/watchdog",
           found: watchdog,
-          hint: "provide a watchdog device (docs/postgresql.md), or remove database.watchdog",
+          hint: "provide a watchdog device (docs/databases.md), or remove database.watchdog",
         },
       }),
       ...(pendingRestart && { pendingRestart }),

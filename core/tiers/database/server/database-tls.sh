@@ -47,7 +47,7 @@ tls_refuse_skipped_rollout_step() {
     [ -e "$INCOMING/files$settings" ] && [ -e "$settings" ] || return 0
     case $(($(tls_rollout_step_number "$INCOMING/files$settings") - $(tls_rollout_step_number "$settings"))) in -1 | 0 | 1) return ;; esac
     current_step=$(setting "$settings" TLS)
-    ! "$2" || fail "This database is at \`database.tls: ${current_step:-none}\`, which can change by only one step per run. See docs/database-tls.md."
+    ! "$2" || fail "This database is at \`database.tls: ${current_step:-none}\`, which can change by only one step per run. See docs/database-settings.md."
 }
 
 tls_install_certificates() {

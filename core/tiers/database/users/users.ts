@@ -4,7 +4,7 @@ import { type ConfigFile, file, secretFile } from "../../../base/file.ts";
 /** The name of the database that every cluster has, and of the account that applications use. */
 export const APP_DATABASE_NAME = "app";
 
-/** The additional databases and users; see docs/databases-and-users.md. All lists are sorted. */
+/** The additional databases and users; see docs/database-settings.md. All lists are sorted. */
 export interface DatabaseAccess {
   databases: string[];
   users: DatabaseUser[];

@@ -135,7 +135,7 @@ wait_until_data_node_is_ready() {
     if storage_poll 420 is_data_node_ready_or_syncing; then
         if storage_poll 60 is_data_node_ready || storage_describe_ongoing_sync | grep . || is_data_node_ready; then return 0; fi
     fi
-    fail "The storage did not become healthy: $(storage_health_problem). See docs/storage.md.
+    fail "The storage did not become healthy: $(storage_health_problem). See docs/recover-a-database.md.
 $(crm_mon -1 --inactive | sed 's/^/    /')"
 }
 

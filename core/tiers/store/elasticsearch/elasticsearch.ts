@@ -33,8 +33,8 @@ const ELASTICSEARCH_SETTING_SCHEMAS = {
   ...buildAptRepositorySchemaFields(ELASTICSEARCH_APT_REPOSITORY),
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000).register(docs, {
     description:
-      "Milliseconds after which an unresponsive node is removed from the cluster. A server that does not answer pings is removed after a third of this time, but at least 1 s. Set it higher than the longest garbage collection pause, and than the time to write the cluster state",
-    effect: "restart: Servers restart one at a time, each once the others have a copy of every shard",
+      "Milliseconds after which an unresponsive node is removed, or a third of that (at least 1 s) if it answers no pings. It must exceed the longest garbage collection",
+    effect: "restart",
   }),
 };
 
@@ -42,7 +42,6 @@ const ELASTICSEARCH_SETTING_SCHEMAS = {
 export const elasticsearch: Store<typeof ELASTICSEARCH_SETTING_SCHEMAS> = {
   title: "Elasticsearch",
   settingSchemas: ELASTICSEARCH_SETTING_SCHEMAS,
-  flavorNote: "The heap uses at most half of the server's memory",
   addressBlockIndex: 2,
   port: PORT,
   peerPorts: [

@@ -161,7 +161,7 @@ elasticsearch_force_quorum() {
         store_wait_until_healthy
     fi
     log "this server is the master now, and holds the only copy of the data until another server joins"
-    elasticsearch_warnings | sed -n "s|\($ELASTICSEARCH_SHARD_LOST\).*|\1: backups fail until this is fixed, see docs/elasticsearch.md|p"
+    elasticsearch_warnings | sed -n "s|\($ELASTICSEARCH_SHARD_LOST\).*|\1: backups fail until this is fixed, see docs/recover-a-database.md|p"
 }
 
 # Only the master reports the cluster-wide warnings, so that each appears once.

@@ -26,9 +26,8 @@ const MONGODB_SETTING_SCHEMAS = {
   ...STORE_BACKUP_SCHEMA_FIELDS,
   ...buildAptRepositorySchemaFields(MONGODB_APT_REPOSITORY),
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 10_000).default(10_000).register(docs, {
-    description:
-      "Milliseconds after which an unresponsive primary is [replaced](mongodb.md#failover), or half this time if only the load balancer cannot reach it",
-    effect: "reload: Updating the first MongoDB server applies the new `downAfter` timeout to the whole replica set",
+    description: "Milliseconds after which an unresponsive primary is replaced",
+    effect: "reload",
   }),
 };
 
@@ -46,7 +45,6 @@ const HELLO_COMMAND_HEX = [
 export const mongodb: Store<typeof MONGODB_SETTING_SCHEMAS> = {
   title: "MongoDB",
   settingSchemas: MONGODB_SETTING_SCHEMAS,
-  flavorNote: "x86-64 processors must support AVX",
   addressBlockIndex: 1,
   port: PORT,
   peerPorts: [{ port: PORT, why: "replication and elections of MongoDB" }],

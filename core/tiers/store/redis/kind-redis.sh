@@ -43,7 +43,7 @@ redis_prepare_startup() {
         REDIS_WRITER=$(store_setting NODE)
     elif ! wait_for $REDIS_FAILOVER_SECONDS redis_peer_is_writer; then
         fail "This server has no Redis data and found no writer to copy it from. Start the other servers.
-If the other Redis servers are permanently lost, see \"Redis has no primary\" in docs/redis.md."
+If the other Redis servers are permanently lost, see \"Stores\" in docs/recover-a-database.md."
     fi
     redis_configure join "$REDIS_WRITER"
 }

@@ -14,25 +14,22 @@ const REDIS_SETTING_SCHEMAS = {
   ...STORE_BACKUP_SCHEMA_FIELDS,
   cache: booleanSchema().default(false).register(docs, {
     description:
-      "If `true`, Redis evicts the least recently used keys when memory is full, and syncs writes to disk once a second. If `false`, it rejects writes when memory is full, and syncs each write before acknowledging it",
-    effect:
-      "restart: Redis servers restart one at a time. When the primary stops, writes fail for 1 to 2 s, possibly plus the `downAfter` timeout, and clients must reconnect",
+      "If `true`, a full Redis evicts the least recently used keys, and it syncs once a second. Otherwise it rejects writes when full, and syncs each",
+    effect: "restart: Writes fail for 1 to 2 s, possibly plus `downAfter`",
   }),
   downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 5000).default(5000).register(docs, {
-    description:
-      "Milliseconds after which an unresponsive writer is [replaced](redis.md#failover), or half this time if only the load balancer cannot reach it. Set it higher than the duration of your slowest command",
-    effect: "handover: Redis and Sentinel do not restart. The load balancers get a new haproxy.cfg",
+    description: "Milliseconds after which an unresponsive primary is replaced. It must exceed your slowest command",
+    effect: "handover",
   }),
 };
 
 /**
  * The Redis data store: one primary and two replicas, each with a Sentinel. Replication is asynchronous: see
- * docs/redis.md for what can be lost.
+ * docs/databases.md for what can be lost.
  */
 export const redis: Store<typeof REDIS_SETTING_SCHEMAS> = {
   title: "Redis",
   settingSchemas: REDIS_SETTING_SCHEMAS,
-  flavorNote: "Data can use half of the server's memory",
   addressBlockIndex: 0,
   port: PORT,
   peerPorts: [
@@ -89,7 +86,7 @@ export const redis: Store<typeof REDIS_SETTING_SCHEMAS> = {
   supportedDebianUpgrade: {
     from: "12",
     to: "13",
-    guide: "docs/redis.md",
+    guide: "docs/upgrade.md",
     warning: "The older version cannot read its data, so the only way to roll back is to restore a backup",
   },
   packages: ["redis-server", "redis-tools"],

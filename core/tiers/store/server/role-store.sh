@@ -91,7 +91,7 @@ store_should_bootstrap() { [ -e "$STORE_BOOTSTRAP_PERMIT" ] && ! store_exists_on
 store_require_peer_or_bootstrap() {
     [ -e "$STORE_DEPLOYED_MARKER" ] || store_should_bootstrap || wait_for $STORE_PEER_WAIT_SECONDS store_exists_on_peers ||
         fail "This server has no data and found no peer to copy it from. Start the other servers.
-If they are permanently lost, see \"Recover lost servers\" in docs/$(store_setting STORE).md."
+If they are permanently lost, see \"Stores\" in docs/recover-a-database.md."
 }
 
 # store_warn_disk_usage PATH: prints a warning if the file system of PATH is at least 80% full.

@@ -18,7 +18,7 @@ for peer in $(store_setting PEERS); do
     case " $* " in
     *" $peer "*) ;;
     *) fail "Cannot promote this server: $peer may only be stopped or partitioned, and any data that only it has would be lost. Nothing was changed.
-Make sure in the cloud that the other servers cannot return (docs/$(store_setting STORE).md), then confirm with: $0 $(store_setting PEERS)" ;;
+Make sure in the cloud that the other servers cannot return (docs/recover-a-database.md), then confirm with: $0 $(store_setting PEERS)" ;;
     esac
 done
 # An interrupted promotion may leave the daemons stopped, so start them again.

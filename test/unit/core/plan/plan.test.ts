@@ -31,7 +31,7 @@ test("the quorum risk of two datacenters lists only the consequences that apply 
   assert.match(said(two)!, /both sides hold the VIPs; .*recover database`\. Accepted by J\. Doe on 2026-11-22$/);
   assert.match(
     said({ ...two, stores: { redis: {} } })!,
-    /database`; Redis may stop until .* \(docs\/redis\.md\)\. Accepted/,
+    /database`; Redis may stop until .* \(docs\/recover-a-database\.md\)\. Accepted/,
   );
 });
 

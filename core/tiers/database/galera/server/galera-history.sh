@@ -29,7 +29,7 @@ GALERA_PORT=4567
 STATUS_PORT=9200
 DOCS_GALERA_DOWN='docs/recover-a-database.md of ha-cluster, "Galera is down"'
 DOCS_START_REFUSED='docs/recover-a-database.md of ha-cluster, "A database refuses to start"'
-NEWER_IMAGE_HINT='Recreate this server with the image of the newer nodes. See docs/galera.md of ha-cluster, "Upgrade to Debian 13".'
+NEWER_IMAGE_HINT='Recreate this server with the image of the newer nodes. See docs/upgrade.md of ha-cluster, "Move from Debian 12 to 13".'
 
 # Protocol tokens: the first words of the lines that galera-status.sh sends to other nodes. Old and new scripts read
 # each other's lines during an upgrade, so these values must never change.

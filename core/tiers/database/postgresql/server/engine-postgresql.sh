@@ -157,7 +157,7 @@ pg_wait_until_healthy() {
         pg_reinit_stale_standby
         progress="$(du -s "$PG_DATA" 2>/dev/null | cut -f 1) $(pg_value "$node" 'SELECT pg_last_wal_replay_lsn()' || :)"
         [ "$progress" = "$last_progress" ] || last_progress=$progress last_progress_at=$(uptime_centiseconds)
-        [ $(($(uptime_centiseconds) - last_progress_at)) -lt $((PG_STUCK_SECONDS * 100)) ] || fail "This database has made no progress for $PG_STUCK_SECONDS s: $PG_PROBLEMS. See \"Troubleshooting\" in docs/postgresql.md. Recent logs:
+        [ $(($(uptime_centiseconds) - last_progress_at)) -lt $((PG_STUCK_SECONDS * 100)) ] || fail "This database has made no progress for $PG_STUCK_SECONDS s: $PG_PROBLEMS. See \"PostgreSQL is down\" in docs/recover-a-database.md. Recent logs:
 $(recent_logs etcd)
 $(recent_logs patroni)"
         if [ $(($(uptime_centiseconds) - RUN_START_TIME)) -ge $((PG_JOIN_SECONDS * 100)) ]; then

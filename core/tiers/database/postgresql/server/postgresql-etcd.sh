@@ -48,7 +48,7 @@ join_cluster() {
         if [ -z "$OWN_MEMBERSHIP" ] || [ ! -d $ETCD_DATA/member/wal ]; then join_as_learner; else update_peer_url; fi
         etcd_stop_accepting_plain_members
     elif [ ! -d $ETCD_DATA/member/wal ] && [ ! -e "$PG_BOOTSTRAP_PERMIT" ]; then
-        fail "Cannot join etcd: this server is not a member, and no other database server has a quorum to add it. Start the other servers, or see \"Two servers are lost\" in docs/postgresql.md."
+        fail "Cannot join etcd: this server is not a member, and no other database server has a quorum to add it. Start the other servers, or see \"Continue without the lost nodes\" in docs/recover-a-database.md."
     elif [ "$NODE" = "$(pg_fact WITNESS)" ]; then
         is_listed_by_peer || fail "Cannot start etcd on this witness until a running database server lists it as a member."
     fi
@@ -69,7 +69,7 @@ join_as_learner() {
     local local_id cluster_id added
     local_id=$(pg_id) cluster_id=$(etcd_read_key "$QUORUM_PEER" initialize)
     [ -z "$local_id" ] || [ "$local_id" = "$cluster_id" ] ||
-        fail "Cannot join: the local data ($local_id) belongs to a different PostgreSQL cluster than $QUORUM_PEER (${cluster_id:-unknown identifier}). The data was not changed. See \"Troubleshooting\" in docs/postgresql.md."
+        fail "Cannot join: the local data ($local_id) belongs to a different PostgreSQL cluster than $QUORUM_PEER (${cluster_id:-unknown identifier}). The data was not changed. See \"PostgreSQL is down\" in docs/recover-a-database.md."
     rm -rf $ETCD_DATA
     [ -z "$OWN_MEMBERSHIP" ] || run_etcdctl "$QUORUM_PEER" member remove "${OWN_MEMBERSHIP% *}"
     added=$(run_etcdctl "$QUORUM_PEER" member add "$(pg_fact NAME)" --learner --peer-urls "$PEER_URL")

@@ -9,9 +9,9 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/postgresql-ask.sh"
 . "$HERE/postgresql-config.sh"
 
-! pg_is_stopped_for_upgrade || fail "Cannot start Patroni: this server is stopped for an upgrade. See \"Upgrade to Debian 13\" in docs/postgresql.md."
+! pg_is_stopped_for_upgrade || fail "Cannot start Patroni: this server is stopped for an upgrade. See \"Move from Debian 12 to 13\" in docs/upgrade.md."
 pg_write_config
 "$HERE/postgresql-defaults.sh" start || :
 ln -sfn "$(pg_bin_dir)" /run/postgresql-programs
 [ -n "$(pg_id)" ] || [ -e "$PG_BOOTSTRAP_PERMIT" ] || [ -n "$(etcd_read_key "$(pg_fact NODE)" initialize)" ] ||
-    fail "Cannot start Patroni: this server has no data, and etcd lists no cluster to copy it from. See \"Troubleshooting\" in docs/postgresql.md."
+    fail "Cannot start Patroni: this server has no data, and etcd lists no cluster to copy it from. See \"PostgreSQL is down\" in docs/recover-a-database.md."

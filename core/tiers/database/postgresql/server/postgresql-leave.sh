@@ -10,7 +10,7 @@ pg_require_healthy_peers() {
         return
     fi
     ! pg_has_mixed_releases || fail "$1 during an upgrade, because the servers of the other Debian release do not have its data.
-Finish the upgrade or roll it back first. See \"Upgrade to Debian 13\" in docs/postgresql.md."
+Finish the upgrade or roll it back first. See \"Move from Debian 12 to 13\" in docs/upgrade.md."
     for peer in $(pg_peers); do
         wait_for 15 pg_is_healthy "$peer" || fail "$1 while a peer is unhealthy: on $peer, $PG_PROBLEMS.
 Repair $peer first (run systemctl status patroni etcd there), then try again."

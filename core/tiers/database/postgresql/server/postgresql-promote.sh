@@ -1,7 +1,7 @@
 #!/bin/sh
 # postgresql-promote.sh ADDRESS…: makes this node the primary and the only etcd member, after all other nodes are
 # permanently lost. The operator confirms the loss by listing their addresses, because an unreachable node may still be
-# running. See docs/postgresql.md.
+# running. See docs/recover-a-database.md.
 # postgresql-promote.sh look: prints the state of this node for `ha-cluster recover database`.
 set -eu
 

@@ -31,7 +31,7 @@ pg_start_etcd_alone() {
     systemctl start --no-block etcd
     wait_for "$PG_STUCK_SECONDS" etcd_is_voter "$(pg_fact NODE)" || fail "etcd $(etcd_part "$(pg_fact NODE)"). Recent logs:
 $(recent_logs etcd)"
-    log "postgresql: stays stopped, because the cluster runs another version. See \"Upgrade to Debian 13\" in docs/postgresql.md."
+    log "postgresql: stays stopped, because the cluster runs another version. See \"Move from Debian 12 to 13\" in docs/upgrade.md."
 }
 
 # pg_require_primary_and_voters ERROR_PREFIX: what must hold before a node that is stopped for an upgrade may leave.

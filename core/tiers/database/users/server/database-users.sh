@@ -1,5 +1,5 @@
 #!/bin/sh
-# Manages the stack file's additional databases and users; see docs/databases-and-users.md. Source common.sh first.
+# Manages the stack file's additional databases and users; see docs/database-settings.md. Source common.sh first.
 #
 # The desired and the actual state are lists of these lines. A push applies the difference, and `verify` reports it.
 #   database DB       the database exists
@@ -105,7 +105,7 @@ users_reconcile() (
         # shellcheck disable=SC2086 # the line must be split into arguments
         output=$("$1_users_$action" $line 2>&1) || {
             output=$(printf '%s\n' "$output" | grep -oE -m 1 "^$USERS_REASON_PREFIX.*|ERROR:? *[0-9A-Z]*" || echo 'no answer')
-            fail "Cannot update the database users ($(echo "$action $line" | users_describe_drift)): ${output#"$USERS_REASON_PREFIX"} (docs/databases-and-users.md)"
+            fail "Cannot update the database users ($(echo "$action $line" | users_describe_drift)): ${output#"$USERS_REASON_PREFIX"} (docs/database-settings.md)"
         }
         log "users: $action $line"
     done
