@@ -31,6 +31,8 @@ import { acceptOldAndNewPasswords, lockFormerAccounts, revokeOldPasswords } from
 import { declareInRolloutOrder } from "./rolloutOrder.ts";
 import { NodeScripts } from "./scripts.ts";
 import { waitForOldConnections, pushTransitionalConfigs } from "./transitions.ts";
+import { declareHosts } from "./host.ts";
+import { CompactMachines } from "./machines/compact.ts";
 
 export interface ClusterArgs {
   plan: Plan;
@@ -62,7 +64,7 @@ export interface ClusterArgs {
   isProtected?: boolean;
 }
 
-/** A whole cluster. Rolls out the load balancers one at a time, then databases, stores and application servers. */
+/** A whole cluster. Rolls out any hosts and the load balancers one at a time, then databases, stores and application servers. */
 export class Cluster extends pulumi.ComponentResource {
   /** The private SSH key with which this program logs in to every server. */
   readonly clientKey: pulumi.Output<string>;
@@ -85,7 +87,11 @@ export class Cluster extends pulumi.ComponentResource {
     const scripts = NodeScripts.of(nodeFiles, plan);
     const parent = { parent: this };
     const secrets = DerivedSecrets.of(args.secrets, plan);
-    const machines = this.createMachineSource(name, args, secrets);
+    const source = this.createMachineSource(name, args, secrets);
+    const machines =
+      plan.hosts && source instanceof OwnedMachines
+        ? new CompactMachines({ ...args, secrets, source, run: args.begun.number, loginScript: nodeFiles.login })
+        : source;
     const { change, signatures = {} } = args;
     const { isBootstrapped } = change;
     const context: ClusterContext = {
@@ -105,12 +111,14 @@ export class Cluster extends pulumi.ComponentResource {
       }),
     };
 
-    const ready = machines instanceof OwnedMachines ? this.prepareExistingServers(context, machines) : [];
+    const prepared = machines instanceof OwnedMachines ? this.prepareExistingServers(context, machines) : [];
     const place = <Server extends { done: pulumi.Resource }>(
       { id }: PlannedServer,
       order: ServerOrder,
       declare: (order: ServerOrder) => Server,
     ): Server => (partialOrder ? partialOrder.declareServer(id, order, declare) : declare(order));
+    const hosts = machines instanceof CompactMachines ? declareHosts(context, machines, prepared, place, this) : [];
+    const ready = [...prepared, ...hosts.flatMap((host) => host.ready)];
     const declareData = (node: PlannedDataServer, jump: LoadBalancer, planned: ServerOrder): DataServer =>
       place(node, planned, (order) => new DataServer(node.id, { context, node, jump, ...order }, parent));
     const { balancers, databases, stores, apps } = declareInRolloutOrder(plan, args.change, ready, {
@@ -129,7 +137,7 @@ export class Cluster extends pulumi.ComponentResource {
         }),
     });
 
-    const allServers = [...balancers, ...databases, ...stores, ...apps];
+    const allServers = [...hosts, ...balancers, ...databases, ...stores, ...apps];
     let finished: PrerequisiteResources = allServers.map(({ done }) => done);
     for (const { finishTransition } of balancers)
       if (finishTransition) finished = [finishTransition(partialOrder ? [] : finished)];
@@ -143,8 +151,12 @@ export class Cluster extends pulumi.ComponentResource {
         ...revoked,
         ...lockFormerAccounts(context, machines, balancers, parent, [...allServers, ...revoked]),
       );
+      const direct = Object.fromEntries([
+        ...balancers.map(({ datacenter, ssh }) => [`lb-${datacenter}`, ssh] as const),
+        ...hosts.map(({ node, machine }) => [node.id, machine.ssh] as const),
+      ]);
       keyRemovals.push(
-        ...removeOldSshKeys(context, balancers, (id, route) => machines.connectionTo(id, route), parent, allServers),
+        ...removeOldSshKeys(context, direct, (id, route) => machines.connectionTo(id, route), parent, allServers),
       );
       everything.push(...keyRemovals);
     }

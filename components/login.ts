@@ -104,18 +104,21 @@ export function updateSshAccess(
   return steps;
 }
 
-/** Removes the old client keys and host keys from deployed servers, once all servers are reachable with the new keys. */
+/**
+ * Removes the old client keys and host keys from deployed servers, once all servers are reachable with the new keys.
+ *
+ * @param direct the connections to the servers that need no jump host, by ID
+ */
 export function removeOldSshKeys(
   { plan, change, secrets, nodeFiles }: ClusterContext,
-  balancers: readonly { datacenter: string; ssh: SshConnection }[],
+  direct: Readonly<Record<string, SshConnection>>,
   connect: (id: string, route: Pick<SshConnection, "host" | "jump">) => SshConnection,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
   return listServers(plan).flatMap((node) => {
-    const { id, datacenter, internal } = node;
-    const jump = balancers.find((each) => each.datacenter === jumpHostDatacenterOf(node))!.ssh;
-    const route = id === `lb-${datacenter}` ? jump : connect(id, { host: internal, jump });
+    const { id, internal } = node;
+    const route = direct[id] ?? connect(id, { host: internal, jump: direct[`lb-${jumpHostDatacenterOf(node)}`]! });
     const steps: pulumi.Resource[] = [];
     const [clientKeyRemoval, hostKeyRemoval] = [change.clientKeyRemovals[id], change.hostKeyRemovals[id]];
     if (clientKeyRemoval) {

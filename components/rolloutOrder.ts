@@ -106,11 +106,12 @@ export function declareInRolloutOrder<
       jumps.set(node.datacenter, declared);
     }
   };
+  // The first database server creates the accounts for all of them. The others then only record them, side by side.
+  const afterDatabases = (): PrerequisiteResources =>
+    dependOnLastServer(change.changesOnlyDatabaseAccounts ? databases.slice(0, 1) : databases);
   const addDatabases = (nodes: (PlannedDatabase | WitnessServer)[], after: PrerequisiteResources = []): void => {
     for (const node of nodes)
-      databases.push(
-        factories.database(node, jumpHostOf(jumps, node), behindBalancers(dependOnLastServer(databases), after)),
-      );
+      databases.push(factories.database(node, jumpHostOf(jumps, node), behindBalancers(afterDatabases(), after)));
   };
   const afterEarlierRoles = (): PrerequisiteResources => (isSequential ? dependOnLastServer(databases) : []);
   const addStores = (nodes: PlannedStoreServer[]): void => {
@@ -186,9 +187,8 @@ export function declareInRolloutOrder<
     [...afterBalancers(), ...(isSequential ? [...dependOnLastServer(databases), ...storesDone] : [])],
     balancers[0],
   );
-  // The first database server creates the accounts for all of them. A migration must not lose its connection to a
-  // restart of the writer.
-  const databasesDone = dependOnLastServer(change.changesOnlyDatabaseAccounts ? databases.slice(0, 1) : databases);
+  // A migration must not lose its connection to a restart of the writer.
+  const databasesDone = afterDatabases();
   addApps(others, ({ uses, shared, migrates }) => [
     ...afterPause,
     ...(uses.length > 0 || shared ? storesDone : []),

@@ -5,6 +5,7 @@ import {
   type OperatorOverrides,
   matchServers,
   NO_CLOUD_FACTS,
+  omitGuests,
 } from "../core/diff/change.ts";
 import { checkPasswordRotation } from "../core/diff/checks/secrets.ts";
 import { checkZoneCapacity } from "../core/diff/checks/zones.ts";
@@ -34,6 +35,8 @@ import type { LoadedStack } from "./loadStack.ts";
 import type { RunOptions } from "./options.ts";
 import { failOnProblems, failUnlessPreview, logWarnings } from "./report.ts";
 import { checkDedicatedChange } from "./hosts/dedicated/checkDedicatedChange.ts";
+import { checkGuestsFit, measureCloudHost } from "./checks/hostCapacity.ts";
+import type { Deployed } from "../core/state/deployed.ts";
 
 /** The difference between the plan and the deployed state, after all read-only checks have passed. */
 export interface ValidatedClusterChange {
@@ -67,12 +70,13 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
     ...cloudProblems,
     // Skip the cloud checks during `ha-cluster recover`: resources left by the interrupted run still hold the
     // addresses.
-    ...(isRecoveryRun ? [] : await checkCloudResources(plan, deployed, changeWithFaults, openCloudSession)),
+    ...(isRecoveryRun ? [] : await checkCloudResources(plan, deployed, omitGuests(changeWithFaults), openCloudSession)),
+    ...(await checkGuestsFit(plan, change, measureCloudHost)),
   ]);
   if (!options.isReadOnly) await runChecksOnServers(stack, change);
   failOnProblems(await checkServerData(change, deployed, { ...options, ...intent }, listDataOverSsh(stack, options)));
 
-  const history = await checkRunHistory(deployed, stack.name, options.overwriteRun, openCloudSession);
+  const history = await checkRunHistory(withNovaServers(deployed), stack.name, options.overwriteRun, openCloudSession);
   const newAddresses = newExternalAddresses(plan, deployed, change);
   if (!isRecoveryRun)
     failUnlessPreview(
@@ -111,10 +115,15 @@ function readOperatorIntent({ spec, deployed }: LoadedStack, options: RunOptions
   };
 }
 
-async function queryCloudFacts({ plan, deployed }: LoadedStack, intent: OperatorOverrides, options: RunOptions) {
+function withNovaServers(deployed: Deployed): Deployed {
+  return { ...deployed, servers: deployed.servers.filter(({ guest }) => !guest) };
+}
+
+async function queryCloudFacts({ plan, deployed: all }: LoadedStack, intent: OperatorOverrides, options: RunOptions) {
+  const deployed = withNovaServers(all);
   const [{ cloud, problems }, { enablesPortSecurity, problems: networkProblems }, retiredFlavors, bootVolumeSizes] =
     await Promise.all([
-      queryImagesAndZones(plan, matchServers(plan, deployed), intent),
+      queryImagesAndZones(plan, omitGuests(matchServers(plan, all)), intent),
       queryPortSecurity(plan, deployed, options.openCloudSession),
       queryRetiredFlavors(deployed, options.openCloudSession),
       queryBootVolumeSizes(deployed, options.openCloudSession),

@@ -86,7 +86,9 @@ export function listCloudServers(
     return [{ name, role, connection: connectTo(id, sshAddress, user), plannedConnection }];
   });
   const [jump] = balancers;
-  const others = servers.flatMap(({ id, hostname: name, role, addresses, user }) => {
+  const others = servers.flatMap(({ id, hostname: name, role, addresses, sshAddress, user }): LockServer | [] => {
+    if (role === "host" && sshAddress !== undefined)
+      return { name, role, connection: connectTo(id, sshAddress, user), isOptional: true };
     const [address] = addresses.internal ?? [];
     if (role === "load-balancer" || address === undefined || !jump) return [];
     return {

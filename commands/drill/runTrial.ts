@@ -58,7 +58,7 @@ export class UnhealthyClusterError extends Error {
 
 /** How long a drill waits for the cluster to recover after the fault is reverted. */
 function getRecoveryTimeoutSeconds(fleet: Fleet): number {
-  return fleet.listServers("storage").length > 0 ? STORAGE_RESET_SECONDS : 90;
+  return ["storage", "host"].some((role) => fleet.listServers(role).length > 0) ? STORAGE_RESET_SECONDS : 90;
 }
 
 const OBSERVE_AFTER_RECOVERY_SECONDS = 5;

@@ -61,6 +61,11 @@ function listHosts({ plan, keys }: DedicatedStack, { cloudInit: folder, json }: 
       throw new Error(
         "Cannot write the cloud-init files: the hosts would have no DNS. Set `nameservers` in the stack file.",
       );
+    const elsewhere = plan.hosts && hosts.find(({ interfaces }) => interfaces[0]!.gateway === undefined);
+    if (elsewhere)
+      throw new Error(
+        `Cannot write the cloud-init files: ${elsewhere.hostname} is outside \`external.ipv4.cidr\`, so its gateway is unknown. Configure its network yourself.`,
+      );
     mkdirSync(folder, { recursive: true });
     for (const host of hosts)
       for (const [kind, text] of Object.entries(renderCloudInitFiles(host, plan, publicKey)))
@@ -119,6 +124,7 @@ async function forgetHosts(
     const found = servers.find(({ id, hostname }) => name === id || name === hostname);
     if (!found)
       throw new UsageError(`unknown host "${name}". The stack has: ${servers.map(({ id }) => id).join(", ")}`);
+    if (found.guest) throw new UsageError(`${name} is not a host. It runs on ${found.guest.host}.`);
     return found.id;
   });
   const [running] = await findRunningHosts(listDeployedHostLogins(servers, keys), ids);

@@ -29,7 +29,7 @@ export async function scanHostKeys({ plan, deployed, keys }: DedicatedStack, onl
     const hosts = listHostLogins({ ...plan, hostKeys }, change, keys);
     using pool = new SshPool(hosts);
     const scans = hosts
-      .filter(({ id, role }) => (role === "load-balancer") === areBalancers && id === (only ?? id))
+      .filter(({ id, role }) => (role === "load-balancer" || role === "host") === areBalancers && id === (only ?? id))
       .map(async ({ id, name, connection }) => ({
         ...{ id, name, address: connection.host, isInService: change.protectedServers.includes(id) },
         ...(await pool.hasFirstBootKey(connection).then(

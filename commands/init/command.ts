@@ -46,6 +46,7 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
           "cloud",
         ]),
       )
+      .option("--compact", "with --cloud or --dedicated: run all servers as containers on three hosts")
       .option(
         "--from <file>",
         "start from a copy of this stack file. Its other secrets are kept if its passphrase is set; the root secret is always new",
@@ -94,7 +95,7 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
   run: runInitSubcommand,
 };
 
-async function runInitSubcommand({ backup, alerts, ...options }: InitOptions): Promise<number> {
+async function runInitSubcommand({ backup, alerts, compact, ...options }: InitOptions): Promise<number> {
   const { stack, from, backend, newPassphrase, dedicated, fromHosts, sshKey, sshConfig, files, ...choices } = options;
   const stackName = stack ?? parseStackName(basename(from ?? "")) ?? "dev";
   if (!/^\w[\w.-]*$/.test(stackName))
@@ -107,8 +108,11 @@ async function runInitSubcommand({ backup, alerts, ...options }: InitOptions): P
     throw new UsageError(
       "to generate the stack file from a cloud, give both --cloud and --ssh-from, and leave out --from",
     );
+  if (compact && !dedicated && choices.cloud === undefined)
+    throw new UsageError("--compact needs --cloud or --dedicated");
   const adopted = (fromHosts ?? sshKey ?? sshConfig ?? files) ? await readHosts(stackName, options) : undefined;
-  const generated = choices.cloud === undefined ? undefined : await generateStackFile(stackName, choices);
+  const generated =
+    choices.cloud === undefined ? undefined : await generateStackFile(stackName, { ...choices, compact });
   // A copied stack file may have made both choices already.
   const mayAsk = process.stdin.isTTY && !adopted && from === undefined;
   const protection = await chooseProtection({ backup, alerts }, mayAsk ? ask : () => Promise.resolve(""));
@@ -116,7 +120,7 @@ async function runInitSubcommand({ backup, alerts, ...options }: InitOptions): P
     folder: process.cwd(),
     stackName,
     sourceFile: from,
-    isDedicated: dedicated,
+    ...(dedicated && { template: compact ? "compact" : "dedicated" }),
     generatedText: generated?.text,
     adopted,
     protection,

@@ -29,8 +29,7 @@ export interface CreateProjectOptions {
   stackName: string;
   /** The stack file to copy instead of the template. */
   sourceFile?: string;
-  /** Whether to use the template for dedicated hosts. */
-  isDedicated?: boolean;
+  template?: "stack" | "dedicated" | "compact";
   /** The text of a stack file without secrets, to use instead of the template. */
   generatedText?: string;
   /** The stack file, configuration files and secrets of existing load balancers, to use instead of the template. */
@@ -59,7 +58,7 @@ export async function createProject({
   folder,
   stackName,
   sourceFile,
-  isDedicated = false,
+  template = "stack",
   generatedText,
   adopted,
   protection,
@@ -76,7 +75,7 @@ export async function createProject({
   const { text, removedSecrets } =
     sourceFile === undefined
       ? {
-          text: generatedText ?? renderTemplate(isDedicated ? "dedicated.yaml" : "stack.yaml", project),
+          text: generatedText ?? renderTemplate(`${template}.yaml`, project),
           removedSecrets: [],
         }
       : copyStackFile(sourceFile, hasPassphrase);

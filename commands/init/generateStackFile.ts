@@ -13,7 +13,7 @@ import { formatIp, formatNetwork, nthIp, nthSubnet, parseNetwork } from "../../c
 import { formatProblem, formatProblems } from "../../core/config/problems.ts";
 import { parseDeployedState } from "../../core/state/parseState.ts";
 import { validateAndPlan } from "../../core/plan/load.ts";
-import { listServers, type Plan } from "../../core/plan/plan.ts";
+import { listMachines, type Plan } from "../../core/plan/plan.ts";
 import { compareWithQuotas } from "../../program/checks/quota.ts";
 import { checkVolumeQuotas } from "../../program/checks/volumes.ts";
 import { UsageError } from "../subcommand.ts";
@@ -28,14 +28,17 @@ export interface CloudChoices {
   image?: string;
   privateRange?: string;
   acceptSharedZone?: boolean;
+  compact?: boolean | undefined;
 }
 
 export const DEFAULT_PRIVATE_RANGE = "10.80.0.0/23";
 
 /** Slightly below 2 and 4 GiB, because some providers count their flavors' memory in steps of 1000 MiB. */
-const MIN_MEMORY_MIB = { server: 2000, database: 4000 };
+const MIN_MEMORY_MIB = { server: 2000, database: 4000, host: 8000 };
 const MIN_DISK_GIB = 10;
 const BOOT_VOLUME_GIB = 20;
+/** Enough for a store and a few sites. */
+const HOST_DISK_GIB = 60;
 
 /** Queries the cloud, and returns a stack file for a routed cluster with warnings about quotas. Read-only. */
 export async function generateStackFile(
@@ -47,7 +50,7 @@ export async function generateStackFile(
   const offer = await readCloudOffer(session);
   const { text, plan } = fillStackTemplate(stackName, offer, { ...choices, cloud });
   const flavors = new Map(offer.flavors.map((flavor) => [flavor.name, flavor]));
-  const [servers, cinder] = [listServers(plan), Cinder.find(session)];
+  const [servers, cinder] = [listMachines(plan), Cinder.find(session)];
   const bootVolumes = servers.flatMap(({ bootVolume }) => bootVolume ?? []);
   const warnings = await Promise.all([
     compareWithQuotas(plan, parseDeployedState([]), servers, flavors, session),
@@ -79,6 +82,10 @@ export function fillStackTemplate(
     config.commentBefore = " The cloud and its credentials come from the OS_* variables.";
   }
   for (const [key, value] of Object.entries(settings)) {
+    if (value === undefined) {
+      config.delete(PULUMI_CONFIG_PREFIX + key);
+      continue;
+    }
     const node = document.createNode(value);
     // Pulumi changes the indentation of a trailing comment when it saves the file.
     if (key === "external" && offer.ipv6Pools[0])
@@ -116,7 +123,8 @@ function chooseSettings(offer: CloudOffer, choices: CloudChoices, template: YAML
     throw new UsageError(`network ${network.name} lists no name servers. Give DNS resolvers with --nameservers`);
   const preferredImages = listPreferredImages(images);
   const image = chooseOne("image", images, choices.image, ({ name }) => preferredImages.includes(name!));
-  const smallServer = chooseFlavorAndDisk(offer, image, MIN_MEMORY_MIB.server);
+  const sizeOf = (memory: number) => (choices.compact ? undefined : chooseFlavorAndDisk(offer, image, memory));
+  const smallServer = sizeOf(MIN_MEMORY_MIB.server);
   const runtime = template.getIn([`${PULUMI_CONFIG_PREFIX}appServers`, "app", "runtime"]);
   const engine = template.getIn([`${PULUMI_CONFIG_PREFIX}database`, "engine"]);
   return {
@@ -130,9 +138,12 @@ function chooseSettings(offer: CloudOffer, choices: CloudChoices, template: YAML
     image: image.name,
     loadBalancers: smallServer,
     appServers: { app: { runtime, perDatacenter: 1, ...smallServer } },
-    database: { engine, ...chooseFlavorAndDisk(offer, image, MIN_MEMORY_MIB.database) },
+    database: { engine, ...sizeOf(MIN_MEMORY_MIB.database) },
     ssh: { allowedFrom: choices.sshFrom },
     nameservers,
+    ...(choices.compact && {
+      machines: { compact: chooseFlavorAndDisk(offer, image, MIN_MEMORY_MIB.host, HOST_DISK_GIB) },
+    }),
   };
 }
 
@@ -166,10 +177,11 @@ function chooseFlavorAndDisk(
   { flavors, hasCinder }: CloudOffer,
   image: CloudOffer["images"][number],
   memory: number,
+  disk = MIN_DISK_GIB,
 ): { flavor: string; bootVolume?: { size: number } } {
-  const [minRam, minDisk] = [Math.max(memory, image.min_ram ?? 0), Math.max(MIN_DISK_GIB, image.min_disk ?? 0)];
+  const [minRam, minDisk] = [Math.max(memory, image.min_ram ?? 0), Math.max(disk, image.min_disk ?? 0)];
   const [smallest] = flavors
-    .filter(({ ram, disk }) => ram >= minRam && (disk >= minDisk || (disk === 0 && hasCinder)))
+    .filter((each) => each.ram >= minRam && (each.disk >= minDisk || (each.disk === 0 && hasCinder)))
     .sort(
       (a, b) =>
         a.ram - b.ram ||

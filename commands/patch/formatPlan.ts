@@ -119,6 +119,7 @@ const CLIENT_IMPACT_BY_ROLE: Record<Role, string | undefined> = {
     "when the active server of a store stops, clients must reconnect; with two datacenters and no witness, a single-writer store is UNAVAILABLE while either server is down",
   storage: "when the storage primary stops, access to shared folders pauses until NFS runs on the other data node",
   "app-server": undefined,
+  host: "all servers of a host hand over and stop with it, so clients of a writer there must reconnect",
 };
 
 function describeClientImpact(servers: readonly PlannedPatch[]): string {

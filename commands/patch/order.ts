@@ -11,7 +11,7 @@ export interface PatchTarget {
 
 /**
  * Picks the next server to patch. The order is load balancers, databases, the witness, stores, storage, application
- * servers. Within a role, the last datacenter comes first, as in a deployment. The active load balancer and the storage
+ * servers, hosts. Within a role, the last datacenter comes first, as in a deployment. The active load balancer and the storage
  * primary are the last of their roles, so that the VIPs and NFS move only once.
  *
  * @param remaining the servers that have not been patched yet

@@ -62,6 +62,7 @@ export const DEFAULT_PATCH_TIMEOUTS: PatchTimeouts = {
     store: 600,
     storage: 1800,
     "app-server": 120,
+    host: 300,
   },
   clusterHealthy: 180,
 };

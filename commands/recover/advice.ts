@@ -30,6 +30,8 @@ export async function adviseAfterRecovery(
   const steps = stopped.map((name) => `Start ${name} and wait until it has joined: openstack server start ${name}`);
   if (members.some(({ isDedicatedHost }) => isDedicatedHost))
     steps.push(`Reinstall each wiped host, and set it up: ha-cluster replace HOST ${stackOption}`);
+  if (members.some(({ runsOn }) => runsOn !== undefined))
+    steps.push(`Replace each lost server, or its host: ha-cluster replace NAME ${stackOption}`);
   if (deleted.length > 0) steps.push(`Recreate ${deleted.join(", ")}: pulumi up --refresh ${stackOption}`);
   else if (isUnfinished) steps.push(`Finish the last deployment: pulumi up ${stackOption}`);
   else steps.push(`Bring back any node that has not joined: ha-cluster verify --repair ${stackOption}`);

@@ -7,7 +7,7 @@ import { type SshClient, SSH_FAILURE_EXIT_CODE, FIRST_COMMAND, LONG_COMMAND } fr
 import type { ExecResult } from "../../clients/process/exec.ts";
 import { filesOf } from "../../core/state/ServerFiles.ts";
 
-type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server" | "isDedicatedHost">;
+type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server" | "isDedicatedHost" | "runsOn">;
 
 export interface DatabaseRecoveryActions {
   fleet: Pick<SshClient, "run">;
@@ -138,7 +138,7 @@ async function checkServersAreDown(
   { readNovaStatus: statusOf }: DatabaseRecoveryActions,
 ): Promise<string | undefined> {
   if (unreachable.length === 0) return undefined;
-  if (runningServer.isDedicatedHost)
+  if (runningServer.isDedicatedHost ?? runningServer.runsOn)
     return `${unreachable.map(({ name }) => name).join(" and ")} may only be partitioned and still accept writes, which would cause a split brain. ${lost === "off" ? "Power each off" : "Wipe or disconnect each"}, then name it with --lost.`;
   const queryStatus = async ({ server, name }: RecoveryServer): Promise<string> =>
     server

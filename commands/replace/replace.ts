@@ -71,9 +71,31 @@ export function checkReplacementSafety(
   if (port !== undefined && !skipDecommission)
     return `${port.what} of ${target.name} is ${port.found}. To restore the port without replacing the server, run: ha-cluster verify --repair. If that fails because the hypervisor is down, use --skip-decommission`;
   if (stackMismatch !== undefined) return stackMismatch;
+  if (target.role === "host") {
+    const guests = deployed.machines.filter(({ runsOn }) => runsOn === target.id);
+    const names = guests.map(({ name }) => name);
+    return guests
+      .map((guest) => checkPeersCanTakeOver(guest, verdict, { skipDecommission, newVolume }, names))
+      .find(Boolean);
+  }
   const jump = target.role === "load-balancer" ? undefined : findJumpHost(target, deployed);
-  if (jump !== undefined && !observations.inspections.some(({ machine }) => machine.name === jump.name))
-    return `${jump.name}, the jump host for ${target.name}, is unreachable. Repair or replace it first`;
+  const host = deployed.machines.find(({ id }) => id === target.runsOn);
+  for (const [needed, what] of [
+    [host, "host"],
+    [jump, "jump host"],
+  ] as const)
+    if (needed && !observations.inspections.some(({ machine }) => machine.name === needed.name))
+      return `${needed.name}, the ${what} for ${target.name}, is unreachable. Repair or replace it first`;
+  return checkPeersCanTakeOver(target, verdict, { skipDecommission, newVolume }, [target.name]);
+}
+
+/** @param replaced the names of all servers that are replaced together */
+function checkPeersCanTakeOver(
+  target: DeployedMachine,
+  { deployed, observations, findings }: VerifyResult,
+  { skipDecommission, newVolume }: { skipDecommission: boolean; newVolume: boolean },
+  replaced: readonly string[],
+): string | undefined {
   if (target.role === "storage") {
     const storage = summarizeStorageCluster(deployed.machines, observations.inspections);
     return checkStorageReplacement(target.name, storage, { skipDecommission, newVolume });
@@ -123,7 +145,7 @@ export function checkReplacementSafety(
   if (target.role === "app-server" && !receivesRequests(target.name, observations.inspections)) return undefined;
   const kind = getRedundancyGroupKey(target, deployed);
   const peers = deployed.machines.filter(
-    (each) => each.name !== target.name && getRedundancyGroupKey(each, deployed) === kind,
+    (each) => !replaced.includes(each.name) && getRedundancyGroupKey(each, deployed) === kind,
   );
   const drained = listDrainedServers(observations.inspections).map(({ server }) => server);
   const describeFault = ({ name, commands }: DeployedMachine): string | undefined => {
@@ -216,6 +238,7 @@ export async function previewReplacement(
   // Allow server resizes left over from an interrupted `pulumi up`, so that the operator need not revert them first.
   const allowedActions = wasLastRunInterrupted(deployed) ? ["push", "resize"] : ["push"];
   const others = effects.filter(({ name, action }) => name !== target.name && !allowedActions.includes(action));
+  const guests = deployed.machines.filter(({ id, runsOn }) => runsOn !== undefined && [id, runsOn].includes(target.id));
   if (others.length > 0)
     throw new Error(
       `The replacement would also affect other servers: ${describePlannedServerActions(others, []).join("; ")}`,
@@ -224,7 +247,14 @@ export async function previewReplacement(
     ? "DELETED, and a new volume will copy the data from the other data node"
     : "kept, and attached to the new server";
   return [
-    ...describePlannedServerActions(effects, []),
+    ...describePlannedServerActions(
+      effects.filter(({ name }) => !guests.some((each) => each.name === name)),
+      [],
+    ),
+    ...describePlannedServerActions(
+      guests.map(({ name, role }) => ({ name, role, action: "replace" })),
+      [],
+    ),
     ...(target.volume ? [`the data volume of ${target.name} will be ${volumeEffect}`] : []),
     ...(last && wasLastRunInterrupted(deployed)
       ? [`pulumi up ${last.number} did not finish; the replacement will complete it`]
@@ -326,8 +356,8 @@ export async function decommissionServer(
   return false;
 }
 
-function buildReplaceArguments({ server, volume, isDedicatedHost }: DeployedMachine, newVolume: boolean): string[] {
-  if (isDedicatedHost) return [];
+function buildReplaceArguments({ server, volume, isCloudServer }: DeployedMachine, newVolume: boolean): string[] {
+  if (!isCloudServer) return [];
   return ["--replace", server!.urn, ...(newVolume ? ["--replace", volume!.urn] : [])];
 }
 

@@ -5,6 +5,7 @@ import type { StatusSection } from "./page/renderStatusPage.ts";
 import {
   type BackendStatus,
   type BackupStatus,
+  type ClusterServerStatus,
   type ClusterStatus,
   isBackendServerUp,
   type StorageStatus,
@@ -39,6 +40,10 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
     formatStatusSection(
       "Services in maintenance",
       (status.maintenance ?? []).map((each) => [each.service, describeMaintenance(each)]),
+    ),
+    formatStatusSection(
+      "Hosts",
+      status.servers.filter(({ role }) => role === "host").map((host) => describeHost(host, status)),
     ),
     formatStatusSection(
       "VIPs",
@@ -92,6 +97,16 @@ export function listStatusSections(status: ClusterStatus, now: Date): StatusSect
 
 function formatStatusSection(title: string, rows: string[][]): StatusSection[] {
   return rows.length === 0 ? [] : [{ title, rows }];
+}
+
+function describeHost({ name, datacenter }: ClusterServerStatus, { servers, unreachable }: ClusterStatus): string[] {
+  const isUp = (server: string): boolean => !unreachable.some((each) => each.server === server);
+  const guests = servers.filter((each) => each.datacenter === datacenter && each.name !== name);
+  return [
+    name,
+    isUp(name) ? "up" : "UNREACHABLE",
+    `${guests.filter((each) => isUp(each.name)).length}/${guests.length} servers up`,
+  ];
 }
 
 function formatStorageSection({ vip, servers, totalBytes, freeBytes, problems }: StorageStatus): StatusSection {

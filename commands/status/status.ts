@@ -258,7 +258,7 @@ export interface ClusterServerStatus {
   store?: string;
   /** Null if the stack outputs don't list the server, which can happen after a failed `pulumi up`. */
   datacenter: string | null;
-  /** Stopped daemons, crashing workers, and what the health check of a store or witness reports. */
+  /** Stopped daemons, crashing workers, and what the health check of a store, witness or host reports. */
   problems: string[];
 }
 

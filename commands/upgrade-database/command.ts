@@ -37,9 +37,9 @@ Applications are locked out for one dump and load; see docs/upgrade.md. After an
     if (discard && !rollBack) throw new UsageError("--discard applies only to --roll-back");
     const { stack, deployed } = await openDeployedStack(options);
     const servers = deployed.machines.filter(({ role }) => role === "database");
-    if (servers.some(({ isDedicatedHost }) => isDedicatedHost))
+    if (servers.some(({ isDedicatedHost, runsOn }) => isDedicatedHost ?? runsOn))
       throw new Error(
-        "Cannot upgrade the database: its dedicated hosts must all run one Debian release. Build a new cluster, and import the data (docs/import.md).",
+        "Cannot upgrade the database: its hosts must all run one Debian release. Build a new cluster, and import the data (docs/import.md).",
       );
     const found = detectDeployedDatabaseEngine(servers.flatMap(({ files }) => files));
     if (!found) throw new Error("This stack has no database servers.");

@@ -1,13 +1,26 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../../core/diff/change.ts";
 import { findDiskInService, getInstalledHostKey } from "../../core/hosts/diff/dedicatedHosts.ts";
-import type { DedicatedHostsPlan, InternalServer, PlannedLoadBalancer, PlannedServer } from "../../core/plan/plan.ts";
+import type {
+  DedicatedHostsPlan,
+  InternalServer,
+  Plan,
+  PlannedLoadBalancer,
+  PlannedServer,
+} from "../../core/plan/plan.ts";
 import type { DerivedSecrets } from "../../core/secrets/derive.ts";
 import type { DedicatedClusterRecord, DedicatedHostRecord } from "../../core/hosts/state/parseDedicatedHosts.ts";
 import { DEDICATED_CLUSTER_TYPE, DEDICATED_HOST_TYPE } from "../../core/state/resources.ts";
 import { formatDiskArguments } from "../../core/tiers/storage/storage.ts";
 import type { BeforeServerStopHook, Machine, SshConnection } from "./machine.ts";
 import { OwnedMachines } from "./owned.ts";
+import type { HostServer } from "../../core/plan/servers.ts";
+
+/** Records what the name and the subnet of an internal Neutron network would tell the next run. */
+export function recordCluster(name: string, { customer, clusterName, internal }: Plan, parent: pulumi.Resource): void {
+  const record: DedicatedClusterRecord = { customer, clusterName, internalCidr: internal.builtAs };
+  new pulumi.ComponentResource(DEDICATED_CLUSTER_TYPE, `${name}-hosts`, record, { parent });
+}
 
 /** Empty hosts that the operator installed. Components record what a cloud's resources would tell the next run. */
 export class DedicatedMachines extends OwnedMachines {
@@ -29,9 +42,11 @@ export class DedicatedMachines extends OwnedMachines {
     super(plan, secrets);
     this.change = change;
     this.inPart = inPart;
-    const { customer, clusterName, internal } = plan;
-    const record: DedicatedClusterRecord = { customer, clusterName, internalCidr: internal.builtAs };
-    new pulumi.ComponentResource(DEDICATED_CLUSTER_TYPE, `${name}-hosts`, record, { parent });
+    recordCluster(name, plan, parent);
+  }
+
+  host(node: HostServer, before: BeforeServerStopHook, parent: pulumi.Resource): Machine {
+    return this.declareHost(node, this.connectionTo(node.id, { host: node.address }), before, parent);
   }
 
   loadBalancer(node: PlannedLoadBalancer, before: BeforeServerStopHook, parent: pulumi.Resource): Machine {
@@ -67,7 +82,10 @@ export class DedicatedMachines extends OwnedMachines {
       fingerprint: fingerprint!,
       hostname: node.hostname,
       zone: node.availabilityZone,
-      addresses: { ...(external && { external }), internal: [node.internal] },
+      addresses:
+        node.role === "host"
+          ? { external: [node.address] }
+          : { ...(external && { external }), internal: [node.internal] },
     };
     new pulumi.ComponentResource(DEDICATED_HOST_TYPE, node.id, record, { parent });
     return {

@@ -37,6 +37,18 @@ export interface Machine {
   firstHostKey?: pulumi.Output<string | undefined>;
 }
 
+/** A host of the compact layout. */
+export interface HostMachine extends Machine {
+  /** The Nova instance, whose deletion takes everything on the host with it. */
+  instance?: pulumi.Resource;
+  /** The Neutron port that a cloud host passes on to its load balancer. */
+  balancerPort?: {
+    macAddress: pulumi.Output<string>;
+    mtu: pulumi.Input<number>;
+    declareFloatingIp: (parent: pulumi.Resource) => pulumi.Output<string>;
+  };
+}
+
 /** Given the connection to a server, declares the steps that must complete before the server is stopped. */
 export type BeforeServerStopHook = (ssh: SshConnection) => pulumi.Resource[];
 

@@ -4,7 +4,7 @@ import type { Change } from "../../core/diff/change.ts";
 import { changesLoadBalancerAddresses } from "../../core/diff/transitions.ts";
 import { type InternalServer, type CloudPlan, type PlannedLoadBalancer } from "../../core/plan/plan.ts";
 import { planServerGroups } from "../../core/plan/serverGroups.ts";
-import type { Server } from "../../core/plan/servers.ts";
+import type { HostServer, Server } from "../../core/plan/servers.ts";
 import type { DerivedSecrets } from "../../core/secrets/derive.ts";
 import { HOST_KEY_METADATA_KEY } from "../../core/plan/serverMetadata.ts";
 import { attachDataVolume, declareDataVolume } from "../openstack/dataVolume.ts";
@@ -12,10 +12,11 @@ import type { FrontNetwork } from "../openstack/frontNetwork.ts";
 import { Networks } from "../openstack/networks.ts";
 import { SecurityGroups } from "../openstack/securityGroups.ts";
 import { NovaServer, type PortArgs } from "../openstack/server.ts";
-import type { BeforeServerStopHook, SshConnection, Machine } from "./machine.ts";
+import type { BeforeServerStopHook, HostMachine, SshConnection, Machine } from "./machine.ts";
 import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall.ts";
 import type { PlannedAndDeployedServer } from "../../core/diff/matched.ts";
 import { OwnedMachines } from "./owned.ts";
+import { recordCluster } from "./dedicated.ts";
 
 /** Servers created in OpenStack, with the networks, security groups and keys that they need. */
 export class OpenStackMachines extends OwnedMachines {
@@ -50,6 +51,7 @@ export class OpenStackMachines extends OwnedMachines {
     const after = this.networks.reserved;
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
     this.serverGroups = declareServerGroups(plan, { parent, dependsOn: addressed.apply(() => after) });
+    if (plan.hosts) recordCluster(name, plan, parent);
     this.shared = [this.networks, this.securityGroups, ...(front ? [front] : [])];
   }
 
@@ -64,37 +66,50 @@ export class OpenStackMachines extends OwnedMachines {
     parent: pulumi.Resource,
     dependencies: pulumi.Resource[],
   ): Machine {
-    const { networks, securityGroups } = this;
-    const isSlaac = this.plan.external.ipv6?.slaac === true;
-    const ports = [
-      {
-        name: "external",
-        interfaceName: node.externalInterface,
-        networkId: networks.externalId,
-        mtu: networks.externalMtu,
-        securityGroup: securityGroups.ids["lb-external"],
-        fixedIps: [
-          { subnetId: networks.externalSubnet4Id, ipAddress: node.external.ipv4 },
-          ...(networks.externalSubnet6Id && node.external.ipv6 !== undefined
-            ? [{ subnetId: networks.externalSubnet6Id, ...(!isSlaac && { ipAddress: node.external.ipv6 }) }]
-            : []),
-        ],
-        macAddress: node.macAddress,
-        allowedAddresses: node.externalPairs,
-        // addPortAddresses() has already added the new IP addresses to this Neutron port. Pulumi's update removes the
-        // old addresses, so it waits until the rollout reaches this load balancer.
-        waitsFor: changesLoadBalancerAddresses(this.change.transitions[node.id]) ? dependencies : [],
-      },
-      this.internalPort("lb-internal", node, node.internalPairs),
-    ];
-    const declareAt = (host: pulumi.Input<string>): Machine =>
+    const ports = [this.externalPort(node, dependencies), this.internalPort("lb-internal", node, node.internalPairs)];
+    return this.declarePublicServer(node, node.external.ipv4, ports, before, parent);
+  }
+
+  host(node: HostServer, before: BeforeServerStopHook, parent: pulumi.Resource): HostMachine {
+    const { externalId: networkId, externalMtu: mtu, externalSubnet4Id: subnetId } = this.networks;
+    const own: PortArgs = {
+      ...{ name: "external", interfaceName: "", networkId, mtu, allowedAddresses: [], waitsFor: [] },
+      securityGroup: this.securityGroups.ids.host!,
+      fixedIps: [{ subnetId, ipAddress: node.address }],
+    };
+    const balancer = this.plan.loadBalancers.find(({ datacenter }) => datacenter === node.datacenter);
+    const ports = balancer ? [own, { ...this.externalPort(balancer, []), owner: balancer }] : [own];
+    const { server, ...machine } = this.declarePublicServer(node, node.address, ports, before, parent);
+    const port = server.ports[1];
+    return {
+      ...machine,
+      instance: server.instance,
+      ...(port && {
+        balancerPort: {
+          macAddress: port.macAddress,
+          mtu,
+          declareFloatingIp: (owner) => this.front!.declareFloatingIp(balancer!.external.ipv4, port.id, owner),
+        },
+      }),
+    };
+  }
+
+  /** Declares a server that SSH reaches directly, at the address of its first port. */
+  private declarePublicServer(
+    node: Server,
+    address: string,
+    ports: PortArgs[],
+    before: BeforeServerStopHook,
+    parent: pulumi.Resource,
+  ): Machine & { server: NovaServer } {
+    const declareAt = (host: pulumi.Input<string>) =>
       this.declareServer(node, ports, this.connectionTo(node.id, { host }), before, parent);
-    if (!this.front) return declareAt(node.external.ipv4);
+    if (!this.front) return declareAt(address);
     // Declaring the server and its ports needs the SSH host. That host is a floating IP, which needs the external port,
     // so the host is resolved afterwards.
     const [host, resolveHost] = pulumi.deferredOutput<string>();
     const machine = declareAt(host);
-    resolveHost(this.front.declareFloatingIp(node.external.ipv4, this.externalPorts.at(-1)!.id, parent));
+    resolveHost(this.front.declareFloatingIp(address, machine.server.ports[0]!.id, parent));
     return machine;
   }
 
@@ -109,12 +124,35 @@ export class OpenStackMachines extends OwnedMachines {
     return this.declareServer(node, [this.internalPort(firewallZoneOf(node), node, vips)], ssh, before, parent);
   }
 
+  private externalPort(node: PlannedLoadBalancer, dependencies: pulumi.Resource[]): PortArgs {
+    const { networks, securityGroups } = this;
+    const isSlaac = this.plan.external.ipv6?.slaac === true;
+    return {
+      name: "external",
+      interfaceName: node.externalInterface,
+      networkId: networks.externalId,
+      mtu: networks.externalMtu,
+      securityGroup: securityGroups.ids["lb-external"],
+      fixedIps: [
+        { subnetId: networks.externalSubnet4Id, ipAddress: node.external.ipv4 },
+        ...(networks.externalSubnet6Id && node.external.ipv6 !== undefined
+          ? [{ subnetId: networks.externalSubnet6Id, ...(!isSlaac && { ipAddress: node.external.ipv6 }) }]
+          : []),
+      ],
+      macAddress: node.macAddress,
+      allowedAddresses: node.externalPairs,
+      // addPortAddresses() has already added the new IP addresses to this Neutron port. Pulumi's update removes the
+      // old addresses, so it waits until the rollout reaches this load balancer.
+      waitsFor: changesLoadBalancerAddresses(this.change.transitions[node.id]) ? dependencies : [],
+    };
+  }
+
   private internalPort(zone: FirewallZone, node: Server, allowedAddresses: string[]): PortArgs {
     return {
       name: "internal",
       interfaceName: node.internalInterface,
-      networkId: this.networks.internalId,
-      mtu: this.networks.internalMtu,
+      networkId: this.networks.internalId!,
+      mtu: this.networks.internalMtu!,
       securityGroup: this.securityGroups.ids[zone]!,
       fixedIps: [{ subnetId: this.networks.internalSubnetId(node.internal), ipAddress: node.internal }],
       allowedAddresses,
@@ -128,7 +166,7 @@ export class OpenStackMachines extends OwnedMachines {
     ssh: SshConnection,
     before: BeforeServerStopHook,
     parent: pulumi.Resource,
-  ): Machine {
+  ): Machine & { server: NovaServer } {
     const isThisServer = ({ planned }: PlannedAndDeployedServer): boolean => planned.id === node.id;
     const { replaced, recreatedUnfinished, postponed, kept, images, firstHostKeys } = this.change;
     const isProtected = this.change.protectedServers.includes(node.id);
@@ -162,8 +200,9 @@ export class OpenStackMachines extends OwnedMachines {
       { parent },
     );
     const { serverId, metadata } = server;
-    if (node.role === "load-balancer") this.externalPorts.push(server.ports[0]!);
+    if (node.role === "load-balancer" || node.role === "host") this.externalPorts.push(server.ports[0]!);
     const machine = {
+      server,
       id: serverId,
       ssh,
       volumeArguments: volume && attachDataVolume(node.id, volume, server.instance, parent),

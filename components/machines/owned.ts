@@ -3,7 +3,8 @@ import type { FloatingIps } from "../../core/config/spec.ts";
 import { listInternalServers, type Plan } from "../../core/plan/plan.ts";
 import type { DerivedSecrets } from "../../core/secrets/derive.ts";
 import { formatSshUserAndKeyVersions, parseSshUserAndKeyVersions } from "../../core/state/login.ts";
-import type { MachineSource, SshConnection } from "./machine.ts";
+import type { BeforeServerStopHook, HostMachine, MachineSource, SshConnection } from "./machine.ts";
+import type { HostServer } from "../../core/plan/servers.ts";
 
 /** A source of servers that ha-cluster manages entirely. Their SSH keys are derived from the root secret. */
 export abstract class OwnedMachines implements MachineSource {
@@ -18,6 +19,8 @@ export abstract class OwnedMachines implements MachineSource {
     this.secrets = secrets;
     this.clientKey = pulumi.secret(secrets.clientKey().privateKey);
   }
+
+  abstract host(node: HostServer, before: BeforeServerStopHook, parent: pulumi.Resource): HostMachine;
 
   abstract loadBalancer(...args: Parameters<MachineSource["loadBalancer"]>): ReturnType<MachineSource["loadBalancer"]>;
 
@@ -41,6 +44,7 @@ export abstract class OwnedMachines implements MachineSource {
 
   protected listKnownHosts(floatingIps: FloatingIps = {}): string[] {
     const names = [
+      ...(this.plan.hosts ?? []).map(({ id, address }) => ({ id, addresses: [floatingIps[address] ?? address] })),
       ...this.plan.loadBalancers.map(({ id, external }) => ({
         id,
         addresses: [floatingIps[external.ipv4] ?? external.ipv4, external.ipv6],

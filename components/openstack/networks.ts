@@ -31,8 +31,9 @@ export class Networks extends pulumi.ComponentResource {
   readonly externalSubnet4Id: pulumi.Output<string>;
   /** The Neutron ID of the external IPv6 subnet. Absent if `external.ipv6` is not configured. */
   readonly externalSubnet6Id?: pulumi.Output<string>;
-  readonly internalId: pulumi.Output<string>;
-  readonly internalMtu: pulumi.Output<number>;
+  /** Absent in the compact layout, whose internal network is an overlay. */
+  readonly internalId?: pulumi.Output<string>;
+  readonly internalMtu?: pulumi.Output<number>;
   /** The unattached Neutron ports that reserve the VIPs. */
   readonly reserved: pulumi.Resource[];
   private readonly internalSubnets: [cidr: string, id: pulumi.Output<string>][] = [];
@@ -63,6 +64,11 @@ export class Networks extends pulumi.ComponentResource {
       return port;
     });
 
+    this.internal = internal;
+    if (plan.hosts) {
+      this.registerOutputs({ externalId: this.externalId });
+      return;
+    }
     const internalNetwork = declareNetwork("internal", plan, enablesPortSecurity, {
       ...parent,
       dependsOn: addressed.apply(() => this.reserved),
@@ -88,7 +94,6 @@ export class Networks extends pulumi.ComponentResource {
       const hasRouter = front !== undefined && internal.gateway !== undefined;
       this.internalSubnets.push([cidr, hasRouter ? this.attachRouter(plan, front, internalNetwork.id, id) : id]);
     }
-    this.internal = internal;
     this.internalId = internalNetwork.id;
     this.internalMtu = internalNetwork.mtu;
     this.registerOutputs({ externalId: this.externalId, internalId: this.internalId });

@@ -17,7 +17,7 @@ export interface SecurityGroupsArgs {
   after: pulumi.Resource[];
   /**
    * Resolves when the load balancers' external IP addresses are allocated. All rules and security groups wait for the
-   * allocation, except the `lb-external` group, which the external ports need.
+   * allocation, except the `lb-external` and `host` groups, which the external ports need.
    */
   addressed: pulumi.Output<unknown>;
 }
@@ -36,7 +36,7 @@ export class SecurityGroups extends pulumi.ComponentResource {
         { name: `${plan.customer}-${zone}`, description: `${resourceDescriptionPrefix(plan)}: ${zone}` },
         {
           parent: this,
-          dependsOn: zone === "lb-external" ? after : addressed.apply(() => after),
+          dependsOn: zone === "lb-external" || zone === "host" ? after : addressed.apply(() => after),
           customTimeouts: SECURITY_GROUP_TIMEOUTS,
         },
       ).id;

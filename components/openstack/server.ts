@@ -44,6 +44,8 @@ interface NovaServerArgs {
 export interface PortArgs {
   /** The suffix that follows the server's name in the Neutron port's name, such as `external`. */
   name: string;
+  /** The guest that gets the port, and after which it is named instead. */
+  owner?: Server;
   /** The name of the port's network interface on the server. */
   interfaceName: string;
   networkId: pulumi.Input<string>;
@@ -86,9 +88,9 @@ export class NovaServer extends pulumi.ComponentResource {
     const ports = args.ports.map(
       (port) =>
         new openstack.networking.Port(
-          `${name}-${port.name}`,
+          `${port.owner?.id ?? name}-${port.name}`,
           {
-            name: `${server.hostname}-${port.name}`,
+            name: `${(port.owner ?? server).hostname}-${port.name}`,
             description: resourceDescriptionPrefix(args.plan),
             networkId: port.networkId,
             adminStateUp: true,
@@ -187,7 +189,9 @@ function rootDiskInputs({ image, bootVolume }: Server, imageId: string | undefin
 function renderUserData({ hostKey, user, publicKey }: NovaServerArgs, networkCommand: string[]): string {
   return `#cloud-config\n${JSON.stringify({
     ...describeCloudInitLogin(user, publicKey),
-    bootcmd: [["cloud-init-per", "instance", "ha-cluster-network", ...networkCommand]],
+    ...(networkCommand.length > 0 && {
+      bootcmd: [["cloud-init-per", "instance", "ha-cluster-network", ...networkCommand]],
+    }),
     ssh_deletekeys: true,
     ssh_genkeytypes: [hostKey.kind],
     ssh_keys: { [`${hostKey.kind}_private`]: hostKey.privateKey, [`${hostKey.kind}_public`]: hostKey.publicKey },
@@ -195,6 +199,7 @@ function renderUserData({ hostKey, user, publicKey }: NovaServerArgs, networkCom
 }
 
 const SCRIPT_NAME = "first-boot-network.sh";
+const RELEASE_PORT_SCRIPT = join(import.meta.dirname, "../../core/tiers/compact/on-demand/release-port.sh");
 
 /**
  * Returns the command that completes a new server's network configuration. Nova's network data lacks the interface
@@ -207,6 +212,10 @@ function firstBootNetworkCommand(
   server: Server,
   interfaces: readonly { macAddress: string; name: string; mtu: number }[],
 ): string[] {
+  if (server.role === "host")
+    return interfaces
+      .slice(1)
+      .flatMap(({ macAddress }) => ["sh", "-c", readScript(RELEASE_PORT_SCRIPT), "sh", macAddress]);
   const withPrefixOf = (cidr: string): string => `${server.internal}/${parseNetworkOrThrow(cidr).prefixLength}`;
   return [
     "sh",

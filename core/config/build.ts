@@ -75,8 +75,8 @@ export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayo
     database: buildDatabase(file),
     backup: file.backup && buildBackup(file.backup),
     stores: sortedEntries(file.stores).map(([name, keys]) => {
-      const { flavor, image, bootVolume, ...settings } = resolveServers(keys!, file);
-      return { name, settings, flavor, image, bootVolume };
+      const { flavor, image, bootVolume, guest, ...settings } = resolveServers(keys!, file);
+      return { name, settings, flavor, image, bootVolume, guest };
     }),
     nfsExport: file.storage?.nfs?.replace(/(?<!:)\/+$/, ""),
     storage: buildStorage(
@@ -454,9 +454,9 @@ function normalizeAndSortCidrs(texts: string[]): string[] {
 type StackFileLoadBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>[string];
 
 function buildServerSourceSpec(machines: StackFile["machines"]): Machines {
-  const { source, hostKeys = {}, loadBalancers, ...keys } = machines;
-  if (source === "dedicated") return { source, hostKeys };
-  if (source !== "existing") return { source: "openstack" };
+  const { source, hostKeys = {}, loadBalancers, compact, ...keys } = machines;
+  if (source === "dedicated") return { source, hostKeys, compact };
+  if (source !== "existing") return { source: "openstack", compact };
   const hosts = sortedEntries(loadBalancers).map(([datacenter, balancer]) => {
     const { ipv4, ipv6 } = balancer.external;
     const external = { ipv4: canonicalIp(ipv4), ipv6: ipv6 && canonicalIp(ipv6) };

@@ -2,7 +2,7 @@ import { mapValues } from "../base/collections.ts";
 import { sortedEntries } from "./schema/draft.ts";
 import type { StackFile } from "./schema/stackFile.ts";
 import { MAX_DATACENTERS } from "./schema/datacenters.ts";
-import { SERVERS_PER_ADDRESS_SLOT, type Datacenter, type DeployedFrontNetwork, type Spec } from "./spec.ts";
+import { countServersPerAddressSlot, type Datacenter, type DeployedFrontNetwork, type Spec } from "./spec.ts";
 
 /**
  * The properties of a deployed cluster that stay the same unless the stack file overrides them. A new stack uses
@@ -48,9 +48,10 @@ export interface AddressSlotAssignment {
  * that without a state, adding an unused group does not move the others.
  */
 export function assignAddressSlots(
-  { datacenters, appServers, services }: StackFile,
+  { datacenters, appServers, services, machines }: StackFile,
   deployed: DeployedLayout,
 ): AddressSlotAssignment {
+  const slotSize = countServersPerAddressSlot(machines.compact !== undefined);
   // Number the witness datacenter last: it has no load balancer, and the numbers index the list of load balancer
   // addresses.
   const inOrder = sortedEntries(datacenters).sort(
@@ -69,7 +70,7 @@ export function assignAddressSlots(
     groups: allocateAddressSlots(
       mapValues(sortAppGroupsWithServicesFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
         const maxPerDatacenter = typeof count === "number" ? count : Math.max(1, ...Object.values(count));
-        return { configured: given, requiredSlotCount: Math.ceil(maxPerDatacenter / SERVERS_PER_ADDRESS_SLOT) };
+        return { configured: given, requiredSlotCount: Math.ceil(maxPerDatacenter / slotSize) };
       }),
       {
         // Include groups that are being removed: their addresses stay in use until the end of the update.

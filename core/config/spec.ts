@@ -66,9 +66,11 @@ export type SecretVersions = StackFile["secretVersions"];
 export const INITIAL_SECRET_VERSIONS: SecretVersions = { databasePassword: 1, vrrpPassword: 1, sshKey: 1, hostKeys: 1 };
 
 /** The source of the servers; see core/base/machineSources.ts. */
-export type Machines = { source: "openstack" } | DedicatedHosts | ExistingMachines;
+export type Machines = ({ source: "openstack" } & Layout) | DedicatedHosts | ExistingMachines;
 
-export interface DedicatedHosts {
+export type Layout = Pick<StackFile["machines"], "compact">;
+
+export interface DedicatedHosts extends Layout {
   source: "dedicated";
   /** The fingerprint of the SSH host key with which each host was installed, by server ID. */
   hostKeys: Partial<Record<string, string>>;
@@ -90,8 +92,13 @@ export interface AuthorizedKey {
 /** Neutron's default limit of allowed address pairs per port (`max_allowed_address_pair`). */
 export const DEFAULT_MAX_ADDRESS_PAIRS = 10;
 
-/** The number of application servers per datacenter that fit in one slot (a block of IP addresses). */
-export const SERVERS_PER_ADDRESS_SLOT = 10;
+/**
+ * The number of application servers per datacenter that fit in one slot (a block of IP addresses). A compact cluster
+ * has many small groups.
+ */
+export function countServersPerAddressSlot(isCompact: boolean): number {
+  return isCompact ? 1 : 10;
+}
 
 /**
  * The internal port on which an application server offers its current release to the rest of its group. Also set in

@@ -29,6 +29,7 @@ import { validateOwnConfigStack } from "../hosts/validateOwnConfigStack.ts";
 import { checkMonitoring } from "../tiers/monitoring/checks/checkMonitoring.ts";
 import { checkAppGroups } from "../tiers/app/checks/checkAppGroups.ts";
 import { checkDatabase } from "../tiers/database/checks/checkDatabase.ts";
+import { checkCompact } from "../tiers/compact/checkCompact.ts";
 
 export type ValidationResult =
   { spec: Spec; secrets: Secrets; problems: [] } | { spec?: undefined; secrets?: undefined; problems: Problem[] };
@@ -104,6 +105,7 @@ function* runAllChecks(
   yield* checkStorage(draft, raw);
   yield* checkMonitoring(draft, raw);
   yield* checkMachineSource(draft, raw);
+  yield* checkCompact(draft, raw);
   yield* checkExistingHosts(draft, external, internal);
   yield* checkVrrp(draft);
   yield* checkRootSecretStrength(draft.rootSecret);

@@ -185,7 +185,9 @@ export function matchServers(
       ...found.bootVolume,
       size: bootVolumeSizes[node.id] ?? found.bootVolume.size,
     };
-    return [{ planned: node, current: { ...found, flavor, ...(bootVolume && { bootVolume }) } }];
+    // A guest is wherever its host is.
+    const zone = found.guest ? node.availabilityZone : found.zone;
+    return [{ planned: node, current: { ...found, flavor, zone, ...(bootVolume && { bootVolume }) } }];
   });
   const kept = pairs.filter((pair) => pair.current.pushed);
   return {
@@ -231,7 +233,9 @@ export function computeClusterChange(
       ? []
       : [{ ...pair, reasons: [`${pair.current.flavor} to ${pair.planned.flavor ?? ""}`] }],
   );
-  const isBeingRepaired = ({ current }: PlannedAndDeployedServer): boolean => mayRepair.includes(current.hostname);
+  const repaired = deployed.servers.filter(({ hostname }) => mayRepair.includes(hostname)).map(({ id }) => id);
+  const isBeingRepaired = ({ current: { id, guest } }: PlannedAndDeployedServer): boolean =>
+    repaired.includes(id) || (guest !== undefined && repaired.includes(guest.host));
   const [replaced, resized, postponed] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
   const zoneMoves = planZoneMoves(kept, replaced, cloud.zones, cloud.zoneCapacity ?? {});
   // A server that an interrupted run has decommissioned, and that a peer may have removed since, cannot repeat the
@@ -289,7 +293,8 @@ export function computeClusterChange(
   ) as Change["pushTriggers"];
   const isUndisturbed = ({ id, hostname }: PlannedServer): boolean =>
     kept.some(({ planned }) => planned.id === id) &&
-    ![...mayRepair, ...unhealthy].includes(hostname) &&
+    !recreated.includes(id) &&
+    !unhealthy.includes(hostname) &&
     pushTriggers.config[id] === deployed.steps.config[id]?.trigger;
   return {
     isFirstDeployment: deployed.servers.length === 0,
@@ -302,7 +307,11 @@ export function computeClusterChange(
     protectedServers: kept.filter((pair) => !isBeingRepaired(pair)).map(({ planned }) => planned.id),
     unreachable: [
       ...kept
-        .filter((pair) => isBeingRepaired(pair) || cloud.stoppedServers?.includes(pair.planned.id) === true)
+        .filter(
+          (pair) =>
+            isBeingRepaired(pair) ||
+            cloud.stoppedServers?.includes(pair.current.guest?.host ?? pair.planned.id) === true,
+        )
         .map(({ planned }) => planned.id),
       ...leaving.map(({ id }) => id).filter((id) => lostServers.includes(id)),
     ],
@@ -366,6 +375,15 @@ export function serversToRepair({
   protectedServers,
 }: Pick<Change, "kept" | "protectedServers">): PlannedAndDeployedServer[] {
   return kept.filter(({ planned }) => !protectedServers.includes(planned.id));
+}
+
+/** Leaves out the guests, which are no concern of the cloud. */
+export function omitGuests<T extends Partial<Change>>(change: T): T {
+  const isGuest = (each: unknown): boolean => {
+    const { planned, guest } = each as { planned?: PlannedServer; guest?: unknown };
+    return (planned?.guest ?? guest) !== undefined;
+  };
+  return mapValues(change, (value) => (Array.isArray(value) ? value.filter((each) => !isGuest(each)) : value)) as T;
 }
 
 /** The servers that this run creates or recreates. */

@@ -36,6 +36,7 @@ import type { Deployed } from "../state/deployed.ts";
 import { checkDatabaseSwitches } from "../tiers/database/diff/groupDatabases.ts";
 import { checkRootSecret } from "./rootSecret.ts";
 import { checkStorageChange } from "../tiers/storage/diff/checkStorageChange.ts";
+import { checkGuestChange, checkLayoutUnchanged } from "../tiers/compact/checkGuestChange.ts";
 
 /**
  * Returns the reasons to refuse a change, each with a hint on how to make it safely. Examples are replacing, moving or
@@ -49,7 +50,7 @@ export function checkDiff(
   change: Change,
   cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Problem[] {
-  const source = checkMachineSourceUnchanged(plan, deployed);
+  const source = [...checkMachineSourceUnchanged(plan, deployed), ...checkLayoutUnchanged(plan, deployed)];
   if (source.length > 0) return source;
   if (plan.source === "existing") {
     const switched = checkOwnConfigUnchanged(plan, deployed);
@@ -95,6 +96,7 @@ export function checkDiff(
     ...checkTwoStepRolloutPrerequisites(plan, deployed, change),
     ...checkReadPortReuse(plan, change),
     ...checkAddressConflicts(plan, deployed, change),
+    ...firstProblemPerPath([...checkGuestChange(plan, deployed, change)]),
     ...checkFailedServers(change),
     ...checkDecommissionSupport(change),
     ...checkServerStopConflicts(change),

@@ -1,6 +1,6 @@
 import { parseIp, parseNetwork } from "../config/ip.ts";
 import { UNKNOWN_DEPLOYMENT, NOTHING_DEPLOYED, type DeployedLayout } from "../config/slots.ts";
-import { SERVERS_PER_ADDRESS_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec.ts";
+import { countServersPerAddressSlot, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec.ts";
 import { type ServerPosition, serverPositionOfAddress } from "../plan/addresses.ts";
 import type { Deployed, DeployedServer } from "../state/deployed.ts";
 
@@ -47,9 +47,8 @@ export function deployedLayout({
   for (const each of placed) {
     if (each.role !== "app-server") continue;
     const found = parseAppServerId(each.id, each.place.slot, datacenters);
-    if (found)
-      (groups[found.group] ??= [])[Math.floor(found.index / SERVERS_PER_ADDRESS_SLOT)] =
-        Math.floor(each.place.row / SERVERS_PER_ADDRESS_SLOT) + 1;
+    const size = countServersPerAddressSlot(each.guest !== undefined);
+    if (found) (groups[found.group] ??= [])[Math.floor(found.index / size)] = Math.floor(each.place.row / size) + 1;
   }
   return {
     ...(customer !== undefined && { customer }),

@@ -128,9 +128,11 @@ export function createRolloutRecord(
     (change.isolatesAppGroups || !mustUpdateRolesSerially(change));
   const chainOf = (node: PlannedServer, stage: number): RolloutStep["chain"] => {
     if (node.role === "load-balancer" && finishesBalancersLast) return [1, node.id];
+    if (node.role === "database" && change.changesOnlyDatabaseAccounts) return [stage, node.id];
     return [stage, node.role === "app-server" && hasChains ? releaseChainOf(node) : node.role];
   };
   const roles: readonly (readonly PlannedServer[])[] = [
+    ...(plan.hosts ? [sortForUpdate(plan.hosts, change)] : []),
     finishesBalancersLast ? [] : balancers,
     [...databases.filter((each) => !waiting.includes(each)), ...waiting],
     [...orderStoreServers(plan.stores, change).flat(), ...(plan.witness ? [plan.witness] : [])],

@@ -61,6 +61,7 @@ const RECREATION_NOTICES: Record<Role, string> = {
   store: "it waits until the store's other servers are healthy, and first hands over any primary role",
   storage: "it waits until both data nodes are in sync, and first hands over the NFS service",
   "app-server": "it drains first, and afterwards runs its group's current release",
+  host: "its servers hand over first, and afterwards copy their data from the other hosts",
 };
 
 /**
@@ -93,9 +94,9 @@ export function summarizeDiff(
     return files.length === 0 ? [] : [{ planned, files }];
   });
   const isDedicated = deployed.machines.some(({ isDedicatedHost }) => isDedicatedHost);
-  const describeRemoval = ({ id, role }: DeployedServer): string => {
+  const describeRemoval = ({ id, role, guest }: DeployedServer): string => {
     const isLost = change.unreachable.includes(id);
-    if (isDedicated)
+    if (isDedicated && !guest)
       return isLost
         ? "dropped from the cluster without being contacted"
         : "RELEASED at the end: its daemons are disabled and its secrets deleted, but its data is kept";
@@ -105,12 +106,14 @@ export function summarizeDiff(
   const lines: [datacenter: string, line: string][] = [
     ...change.created.map((node): [string, string] => [
       node.datacenter,
-      `${node.id}: ${node.image === undefined ? "the empty host is set up" : "created"}`,
+      `${node.id}: ${node.flavor === undefined ? "the empty host is set up" : "created"}`,
     ]),
-    ...(isDedicated ? serversToRepair(change) : []).map(({ planned }): [string, string] => [
-      planned.datacenter,
-      `${planned.id}: REINSTALLED, so it is set up again from the other servers`,
-    ]),
+    ...serversToRepair(change)
+      .filter(({ planned }) => planned.image === undefined)
+      .map(({ planned }): [string, string] => [
+        planned.datacenter,
+        `${planned.id}: REINSTALLED, so it is set up again from the other servers`,
+      ]),
     ...change.unfinished.map(({ planned, current }): [string, string] => {
       if (current.adopted)
         return [
@@ -233,6 +236,7 @@ function serversToRestoreFirst({ unfinished, created }: Change): string[] {
 function describeOutdatedImages({ kept, replaced, postponed }: Change): string[] {
   const outdated = kept.filter(
     ({ planned, current }) =>
+      planned.role !== "host" &&
       (planned.image ?? "") !== current.image &&
       ![...replaced, ...postponed].some((each) => each.planned.id === planned.id),
   );

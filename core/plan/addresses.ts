@@ -16,14 +16,21 @@ import {
   type Network,
 } from "../config/ip.ts";
 import { MAX_DATACENTERS } from "../config/schema/datacenters.ts";
-import { type AppServers, SERVERS_PER_ADDRESS_SLOT, type Spec } from "../config/spec.ts";
+import { type AppServers, countServersPerAddressSlot, type Spec } from "../config/spec.ts";
 import type { LoadBalancer, Role } from "./servers.ts";
 
 /**
  * The offset of each role's first IP address in a network. A server's offset depends only on its
  * {@link ServerPosition}, so adding or removing another server never changes its address.
  */
-const FIRST_ADDRESS_OFFSET_BY_ROLE = { storage: 7, "load-balancer": 11, database: 21, witness: 21, "app-server": 31 };
+const FIRST_ADDRESS_OFFSET_BY_ROLE = {
+  storage: 7,
+  host: 7,
+  "load-balancer": 11,
+  database: 21,
+  witness: 21,
+  "app-server": 31,
+};
 
 const STORAGE_VIP_OFFSET = 10n;
 
@@ -78,11 +85,9 @@ function serverPositionAtOffset(
  * Computes an application server's position in the internal IP address range from the address blocks (`slots`) of its
  * group. `index` counts the group's servers in one datacenter from 0.
  */
-export function appServerAddressIndex({ slots }: Pick<AppServers, "slots">, index: number): number {
-  return (
-    (slots[Math.floor(index / SERVERS_PER_ADDRESS_SLOT)]! - 1) * SERVERS_PER_ADDRESS_SLOT +
-    (index % SERVERS_PER_ADDRESS_SLOT)
-  );
+export function appServerAddressIndex({ machines }: Spec, { slots }: AppServers, index: number): number {
+  const size = countServersPerAddressSlot(machines.compact !== undefined);
+  return (slots[Math.floor(index / size)]! - 1) * size + (index % size);
 }
 
 export function computeInternalAddress(spec: Spec, role: Role, place: ServerPosition): string {

@@ -12,6 +12,7 @@ import { checkVariableReferences } from "../tiers/app/plan/variableReferences.ts
 import { checkTcpBypasses } from "../tiers/balancer/plan/checks/tcpBypass.ts";
 import { warnSlowFailover } from "../tiers/balancer/plan/checks/slowFailover.ts";
 import { checkBackendOptions } from "../tiers/balancer/plan/checks/backendOptions.ts";
+import { checkGuestRelease } from "../tiers/compact/checkCompact.ts";
 
 /**
  * Finds the errors in a stack file that are only visible once the cluster has been planned, such as conflicts with the
@@ -23,6 +24,7 @@ import { checkBackendOptions } from "../tiers/balancer/plan/checks/backendOption
 export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHING_DEPLOYED): Problem[] {
   return [
     ...checkAddresses(spec, planned),
+    ...checkGuestRelease(planned),
     ...checkBackendOptions(spec, planned),
     ...checkTcpBypasses(spec, planned),
     ...checkCertificates(spec, planned, now, deployed),

@@ -96,7 +96,8 @@ function describeServer(server: Server & { external?: { ipv4: string; ipv6?: str
   return omitUndefined({ id, role, datacenter, internal, external, ipv6Subnet });
 }
 
-function sshCommand(plan: Plan, server: Server & Pick<AppServer, "host">): string {
+function sshCommand(plan: Plan, server: Server & Pick<AppServer, "host"> & { address?: string }): string {
+  if (server.address !== undefined) return `ssh ${plan.sshUser}@${toPublicAddress(plan, server.address)}`;
   if (server.host) {
     const { login, jump } = server.host;
     return [

@@ -24,15 +24,16 @@ import { BACKUP_PROXY_PORT } from "../tiers/backup/proxy.ts";
 import { isStoreBackedUp } from "../tiers/store/backup.ts";
 import { STORAGE_PORTS } from "../tiers/storage/storage.ts";
 import { MONITORING_PORTS, needsNodeExporters } from "../tiers/monitoring/monitoring.ts";
+import { OVERLAY_PORTS } from "../tiers/compact/plan.ts";
 
 /** A firewall zone: one security group in the cloud, and one set of input rules on the servers. */
-export type FirewallZone = "lb-external" | "lb-internal" | "database" | "app" | "storage" | `store-${string}`;
+export type FirewallZone = "lb-external" | "lb-internal" | "database" | "app" | "storage" | "host" | `store-${string}`;
 
-/** A value for each firewall zone. The zones of the shared storage and the data stores are optional. */
-export type ByFirewallZone<T> = Record<Exclude<FirewallZone, "storage">, T> & { storage?: T };
+/** A value for each firewall zone. The zones of the shared storage, the data stores and the hosts are optional. */
+export type ByFirewallZone<T> = Record<Exclude<FirewallZone, "storage" | "host">, T> & { storage?: T; host?: T };
 
-export function listFirewallZones({ flows }: Firewall): FirewallZone[] {
-  return Object.keys(flows) as FirewallZone[];
+export function listFirewallZones({ cloudFlows }: Firewall): FirewallZone[] {
+  return Object.keys(cloudFlows) as FirewallZone[];
 }
 
 /** The firewall zone of a server that is only on the internal network. */
@@ -82,7 +83,7 @@ export interface Firewall {
   /** The nftables rules of each application group, which say nothing about the other groups. */
   appGroupFlows: Record<string, FirewallRule[]>;
   /** The rules of the cloud's security groups. A gateway's port must also allow the traffic that it forwards. */
-  cloudFlows: ByFirewallZone<FirewallRule[]>;
+  cloudFlows: Partial<Record<FirewallZone, FirewallRule[]>>;
   /** The CIDR of the internal network, whose packets the load balancers forward and masquerade. */
   masquerade: string;
   /** The VIPs that application servers reach through the internal VIP, although their default route leads elsewhere. */
@@ -147,6 +148,8 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   };
   for (const { name } of spec.stores) flows[`store-${name}`] = storeFlows(name);
   if (servers.storage) flows.storage = storageFlows(servers.storage);
+  const toHosts = servers.hosts && planHostFirewallRules(spec);
+  if (toHosts) flows.host = [...toHosts];
   const groups = Map.groupBy(servers.apps, ({ group }) => group);
   const appGroupFlows = Object.fromEntries(groups.entries().map(([group, nodes]) => [group, appFlows(nodes)]));
   if (needsNodeExporters(spec.monitoring))
@@ -163,7 +166,9 @@ export function planFirewall(spec: Spec, servers: ServersByRole, database: Datab
   }
   const gateway: FirewallRule = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
   const reserved = database && planRestrictedPorts(database);
-  const cloudFlows = { ...flows, "lb-internal": [gateway] };
+  const cloudFlows = toHosts
+    ? { "lb-external": flows["lb-external"], host: toHosts }
+    : { ...flows, "lb-internal": [gateway] };
   return {
     masquerade: spec.internal.cidr,
     // A load balancer replies directly on the internal network, so a router would see only half of each connection.
@@ -287,6 +292,15 @@ function planExternalFirewallRules(spec: Spec, servers: ServersByRole): Firewall
       why: "services on the VIPs",
     })),
   ]);
+}
+
+function planHostFirewallRules({ ssh }: Spec): FirewallRule[] {
+  return [
+    { family: "ipv4", protocol: "icmp", from: [], why: "ping and errors" },
+    ...allowFromNetworks(ssh.allowedFrom, "ipv4", SSH_PORT, "SSH of the operators"),
+    // WireGuard answers only its peers, whose addresses NAT may have changed.
+    { family: "ipv4", protocol: "udp", port: OVERLAY_PORTS.wireguard, from: [], fromZone: "host", why: "WireGuard" },
+  ];
 }
 
 /** Opens a port to the networks that the stack file lists. */

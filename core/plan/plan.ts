@@ -1,6 +1,6 @@
 import type { ExistingHost } from "../hosts/hosts.ts";
 import { MAX_DATACENTERS } from "../config/schema/datacenters.ts";
-import type { AuthorizedKey, Datacenter, Spec, DedicatedHosts } from "../config/spec.ts";
+import type { AuthorizedKey, Datacenter, Spec, DedicatedHosts, Layout } from "../config/spec.ts";
 import type { DatabaseCluster } from "../tiers/database/cluster.ts";
 import {
   computeExternalAddresses,
@@ -26,6 +26,7 @@ import { planConnectionRelay, type ConnectionRelay } from "../tiers/balancer/pla
 import type {
   AppServer,
   DatabaseServer,
+  HostServer,
   LoadBalancer,
   PlannedStorageServer,
   Role,
@@ -43,6 +44,7 @@ import { allDatacenters } from "../config/slots.ts";
 import type { OwnConfigPlan } from "../hosts/plan/ownConfig/planOwnConfig.ts";
 import { needsNodeExporters } from "../tiers/monitoring/monitoring.ts";
 import { hasCloud } from "../base/machineSources.ts";
+import { formatGuestSize, planGuestSize, planHosts } from "../tiers/compact/plan.ts";
 
 /**
  * The complete design of a cluster: its servers, addresses, routing and firewall rules. The same validated stack file
@@ -69,7 +71,7 @@ interface ExistingHostsPlan extends BasePlan {
   acceptLostRules: string[];
 }
 
-interface BasePlan {
+interface BasePlan extends Layout {
   customer: string;
   /** The cluster's name. It cannot be changed after creation, because resources that cannot be renamed contain it. */
   clusterName: string;
@@ -92,6 +94,8 @@ interface BasePlan {
   monitoring?: Spec["monitoring"];
   /** Versions that the load balancers' packages must have, sorted by name. */
   packages: { name: string; version: string }[];
+  /** The hosts of the compact layout, in rollout order. All other servers are then their guests. */
+  hosts?: HostServer[];
   /** The load balancers in rollout order: lowest VRRP priority first, so that the usual master is changed last. */
   loadBalancers: PlannedLoadBalancer[];
   /**
@@ -147,21 +151,26 @@ export interface PlannedDatabase extends DatabaseServer {
 export type InternalServer =
   PlannedDatabase | WitnessServer | PlannedStoreServer | PlannedStorageServer | PlannedAppServer;
 
-export type PlannedServer = PlannedLoadBalancer | InternalServer;
+export type PlannedServer = PlannedLoadBalancer | InternalServer | HostServer;
 
 /** Lists all servers in rollout order. */
 export function listServers(
-  plan: Pick<Plan, "loadBalancers" | "databases" | "witness" | "stores" | "storage" | "appServers">,
+  plan: Pick<Plan, "hosts" | "loadBalancers" | "databases" | "witness" | "stores" | "storage" | "appServers">,
 ): PlannedServer[] {
-  return [...plan.loadBalancers, ...listInternalServers(plan)];
+  return [...(plan.hosts ?? []), ...plan.loadBalancers, ...listInternalServers(plan)];
+}
+
+/** Lists the servers that the cloud or the operator supplies, which leaves out guests. */
+export function listMachines(plan: Plan): PlannedServer[] {
+  return plan.hosts ?? listServers(plan);
 }
 
 /**
  * The name of the runtime, store or database engine that a server runs, which is also its folder in core/tiers/.
- * Undefined for load balancers and storage servers.
+ * Undefined for load balancers, storage servers and hosts.
  */
 export function serverSoftwareOf({ database }: Plan, node: PlannedServer): string | undefined {
-  if (node.role === "load-balancer" || node.role === "storage") return undefined;
+  if (node.role === "load-balancer" || node.role === "storage" || node.role === "host") return undefined;
   return node.role === "app-server" ? node.runtime : node.role === "store" ? node.store : database!.engine;
 }
 
@@ -204,7 +213,8 @@ export function createPlan(spec: Spec): Plan {
   const witness = spec.witness && planWitnessServer(spec, spec.witness);
   const stores = planCloudStoreServers(spec);
   const storage = planStorage(spec, apps);
-  const servers = { balancers, databases, stores, storage, apps: [...planUnmanagedBackends(spec), ...apps] };
+  const hosts = planHosts(spec);
+  const servers = { hosts, balancers, databases, stores, storage, apps: [...planUnmanagedBackends(spec), ...apps] };
   const database = existing ? undefined : planDatabase(spec, databases, witness);
   const firewall = planFirewall(spec, servers, database);
   return {
@@ -227,10 +237,19 @@ export function createPlan(spec: Spec): Plan {
     packages: Object.entries(spec.loadBalancers.packages)
       .map(([name, version]) => ({ name, version }))
       .sort((a, b) => (a.name < b.name ? -1 : 1)),
+    ...(hosts && { hosts }),
     loadBalancers: balancers.map((node) => {
       const haproxy = planHaproxy(spec, node, servers, database);
       if (spec.monitoring.exposeServers)
-        haproxy.metrics.servers = [balancers, databases, witness ?? [], stores, storage?.servers ?? [], apps]
+        haproxy.metrics.servers = [
+          balancers,
+          databases,
+          witness ?? [],
+          stores,
+          storage?.servers ?? [],
+          apps,
+          hosts ?? [],
+        ]
           .flat()
           .map(({ hostname, internal }) => ({ hostname, internal }));
       return {
@@ -356,7 +375,7 @@ function planCloudAppServers(spec: Spec): AppServer[] {
   return spec.appServers.flatMap((group) =>
     spec.datacenters.flatMap((datacenter) =>
       Array.from({ length: group.count[datacenter.name] ?? 0 }, (_, index) => {
-        const place = { slot: datacenter.slot, row: appServerAddressIndex(group, index) };
+        const place = { slot: datacenter.slot, row: appServerAddressIndex(spec, group, index) };
         return {
           ...planCloudServer(
             spec,
@@ -381,8 +400,10 @@ function planCloudServer(
   id: string,
   datacenter: Datacenter,
   place: ServerPosition,
-  { flavor, image, bootVolume }: Pick<Spec["loadBalancers"], "flavor" | "image" | "bootVolume">,
+  keys: Pick<Spec["loadBalancers"], "flavor" | "image" | "bootVolume" | "guest">,
 ): Omit<Server, "role" | "internalInterface"> {
+  const { flavor, image, bootVolume } = keys;
+  const guest = spec.machines.compact && planGuestSize(role, keys);
   const subnet = serverIpv6Subnet(spec, role, place);
   return {
     id,
@@ -390,7 +411,9 @@ function planCloudServer(
     datacenter: datacenter.name,
     ...(datacenter.name === spec.witness?.name && { jump: spec.datacenters.at(-1)!.name }),
     availabilityZone: datacenter.availabilityZone,
-    ...(hasCloud(spec.machines) && { flavor: flavor[datacenter.name]!, image }),
+    ...(guest
+      ? { guest, flavor: formatGuestSize(guest) }
+      : hasCloud(spec.machines) && { flavor: flavor[datacenter.name]!, image }),
     ...(bootVolume && { bootVolume }),
     internal: computeInternalAddress(spec, role, place),
     ...(subnet === undefined ? {} : { ipv6Subnet: subnet }),

@@ -13,6 +13,7 @@ export interface PlannedServerGroup {
  * as database nodes, get strict anti-affinity. Otherwise one hypervisor failure could stop a majority of them.
  */
 export function planServerGroups(plan: Plan): PlannedServerGroup[] {
+  if (plan.hosts) return [{ name: "host", policy: "anti-affinity", members: plan.hosts }];
   const { loadBalancers, databases, witness, stores, storage, appServers } = plan;
   const countDistinct = (key: "datacenter" | "availabilityZone"): number =>
     new Set(listServers(plan).map((server) => server[key])).size;

@@ -5,8 +5,8 @@ import type { RequestCapacity } from "../tiers/app/capacity.ts";
 import type { AppOptions } from "../tiers/app/options.ts";
 import type { ProxyTimeouts } from "../tiers/app/proxy/proxySettings.ts";
 
-/** The server roles, in rollout order. */
-export const ROLES = ["load-balancer", "database", "witness", "store", "storage", "app-server"] as const;
+/** The server roles, in the order of `ha-cluster patch`. Rebooting a host restarts its guests, so hosts come last. */
+export const ROLES = ["load-balancer", "database", "witness", "store", "storage", "app-server", "host"] as const;
 export type Role = (typeof ROLES)[number];
 
 /**
@@ -20,11 +20,12 @@ export const ROLE_BY_COMPONENT_TYPE: Readonly<Record<string, Role>> = {
   "ha-cluster:index:StoreServer": "store",
   "ha-cluster:index:StorageServer": "storage",
   "ha-cluster:index:AppServer": "app-server",
+  "ha-cluster:index:Host": "host",
 };
 
 /** Whether a server of this role is added and removed only together with its datacenter. */
 export function isTiedToDatacenter({ role }: { role: Role }): boolean {
-  return role === "load-balancer" || role === "database" || role === "witness";
+  return role === "load-balancer" || role === "database" || role === "witness" || role === "host";
 }
 
 /** The datacenter whose load balancer is the SSH jump host for this server. */
@@ -48,12 +49,14 @@ export interface Server {
    */
   jump?: string;
   availabilityZone: string;
-  /** The server's OpenStack flavor. Absent on existing hosts. */
+  /** The server's OpenStack flavor, or the description of a guest's size. Absent on dedicated and existing hosts. */
   flavor?: string;
   /** The name of the server's OpenStack image. Absent on existing hosts. */
   image?: string;
   /** The Cinder volume that the server boots from. Absent if the server boots from its flavor's disk. */
   bootVolume?: BootVolume;
+  /** Set if the server is a container on its datacenter's host. */
+  guest?: GuestSize;
   /** The server's IPv4 address on the internal network. */
   internal: string;
   internalInterface: string;
@@ -61,6 +64,20 @@ export interface Server {
   ipv6Subnet?: string;
   /** The server's data volume or disk, with its size in GiB. Only the data nodes of the shared storage have one. */
   volume?: { size: number; zone: string; type?: string; disk?: DataDisk };
+}
+
+/** In MiB and GiB. */
+export interface GuestSize {
+  memory: number;
+  disk: number;
+}
+
+/** The machine that runs all servers of one datacenter in the compact layout. */
+export interface HostServer extends Server {
+  role: "host";
+  slot: number;
+  /** Where the other hosts reach it. So does SSH, in a routed network through its floating IP. */
+  address: string;
 }
 
 export interface LoadBalancer extends Server {
@@ -170,6 +187,7 @@ export interface StoragePlan {
 }
 
 export interface ServersByRole {
+  hosts?: HostServer[] | undefined;
   balancers: LoadBalancer[];
   databases: DatabaseServer[];
   stores: StoreServer[];

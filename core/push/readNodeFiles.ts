@@ -32,6 +32,7 @@ const ROLES_BY_FOLDER: ServerRolesByScript = {
   "core/tiers/app": "app-server",
   "core/tiers/balancer": "load-balancer",
   "core/tiers/backup": "database,store,storage",
+  "core/tiers/compact": "host",
   "core/tiers/database": "database",
   "core/tiers/elected": "database,store",
   "core/tiers/storage": "storage",

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { splitConfigLines } from "../base/configLine.ts";
 import { type HaproxySection, parseHaproxy } from "../tiers/balancer/parseHaproxy.ts";
 import { parseKeepalived } from "../tiers/balancer/parseKeepalived.ts";
@@ -209,7 +210,8 @@ export class ServerFiles {
 
   /** The NFS path that an application server mounts for its shared folders. */
   get sharedMountSource(): string | undefined {
-    return this.readSettings(SHARED_MOUNT_UNIT_FILE)["What"];
+    const { EXPORT: share, FOLDER: folder } = this.readSettings(NFS_EXPORT_FILE);
+    return share === undefined ? this.readSettings(SHARED_MOUNT_UNIT_FILE)["What"] : posix.join(share, folder!);
   }
 
   /** `storage.nfs`, on an application server that has shared folders there. */

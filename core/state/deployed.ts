@@ -7,6 +7,7 @@ import type { SecretVersion } from "../plan/versions.ts";
 import type { ServerConfig } from "./ServerFiles.ts";
 import type { CommandFacts } from "./commandText.ts";
 import type { DeployedInventory, RunAuthor } from "./inventory.ts";
+import type { GuestRecord } from "../tiers/compact/state.ts";
 
 /** The deployed state of a stack, parsed from the Pulumi state. */
 export interface Deployed extends DeployedInventory {
@@ -105,7 +106,7 @@ export interface ServerResource {
   volumeType?: string;
 }
 
-/** A Nova server or a dedicated host, as recorded in the state. The latter has no flavor or image. */
+/** A Nova server, a dedicated host or a guest, as recorded in the state. Only the first has an image. */
 export interface DeployedServer {
   id: string;
   role: Role;
@@ -120,6 +121,7 @@ export interface DeployedServer {
   imageId: string;
   /** The Cinder volume that the server boots from. Absent if the server boots from its flavor's disk. */
   bootVolume?: BootVolume;
+  guest?: GuestRecord;
   /** The path of the disk that a dedicated host has for the shared storage. */
   disk?: string;
   /**

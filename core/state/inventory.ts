@@ -71,7 +71,9 @@ export interface DeployedMachine {
   /** Whether Pulumi creates the server in OpenStack. */
   isCloudServer: boolean;
   isDedicatedHost?: true;
-  /** The server's Nova instance, or the record of a dedicated host. Undefined if the Pulumi state has none. */
+  /** The ID of a guest's host. */
+  runsOn?: string;
+  /** The server's Nova instance, or the record of a dedicated host or guest. Undefined if the Pulumi state has none. */
   server?: { id: string; urn: string };
   /** The Nova ID of the server group that the server belongs in. */
   serverGroup?: string;
@@ -87,8 +89,9 @@ export interface DeployedMachine {
 export function isOwnedMachine({
   isCloudServer,
   isDedicatedHost,
-}: Pick<DeployedMachine, "isCloudServer" | "isDedicatedHost">): boolean {
-  return isCloudServer || isDedicatedHost === true;
+  runsOn,
+}: Pick<DeployedMachine, "isCloudServer" | "isDedicatedHost" | "runsOn">): boolean {
+  return isCloudServer || isDedicatedHost === true || runsOn !== undefined;
 }
 
 /** The SSH connection that a Command resource used to deploy to a server. */

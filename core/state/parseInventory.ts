@@ -26,10 +26,12 @@ import {
   unwrapSecrets,
   floatingIpName,
   DEDICATED_HOST_TYPE,
+  GUEST_TYPE,
 } from "./resources.ts";
 import type { DeployedInventory, DeployedMachine, RecordedSshConnection } from "./inventory.ts";
 import { mapValues, omitUndefined } from "../base/collections.ts";
 import { parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
+import { formatGuestMachineId, parseGuest } from "../tiers/compact/state.ts";
 
 /**
  * Reconstructs the machines from the state's resources. The stack outputs are unreliable for this: a failed `up` still
@@ -44,6 +46,7 @@ export function parseInventory(state: StateIndex, outputs: Partial<ClusterSummar
   for (const type of [
     INSTANCE_TYPE,
     DEDICATED_HOST_TYPE,
+    GUEST_TYPE,
     PORT_TYPE,
     VOLUME_TYPE,
     REMOTE_COMMAND_TYPE,
@@ -58,13 +61,18 @@ export function parseInventory(state: StateIndex, outputs: Partial<ClusterSummar
   const machines = [...roles]
     .map(([id, role]): DeployedMachine => {
       const host = parseDedicatedHost(state, id);
-      const name = host?.hostname ?? findHostname(state, id, role) ?? planned.get(id)?.name ?? id;
+      const guest = parseGuest(state, id);
+      const name = (host ?? guest)?.hostname ?? findHostname(state, id, role) ?? planned.get(id)?.name ?? id;
       return omitUndefined({
         ...{ id, name, role, isCloudServer, datacenter: planned.get(id)?.datacenter },
         ...parseCloudResources(state, id, role, name),
         ...(host && {
           isDedicatedHost: true as const,
           server: { id: host.fingerprint, urn: state.ofType(DEDICATED_HOST_TYPE)[id]!.urn },
+        }),
+        ...(guest && {
+          ...{ isCloudServer: false, ports: [], runsOn: guest.host },
+          server: { id: findMachineId(state, id) ?? "", urn: state.ofType(GUEST_TYPE)[id]!.urn },
         }),
         ...parsePush(state, id, scripts?.[role], texts),
       });
@@ -111,13 +119,21 @@ function readScriptsByVersion(cluster: StateResource | undefined): Record<Role, 
   });
 }
 
+/** Returns what identifies a server's current installation; see `DeployedServer.machine`. */
+export function findMachineId(state: StateIndex, id: string): string | undefined {
+  const guest = parseGuest(state, id);
+  if (!guest) return state.ofType(INSTANCE_TYPE)[id]?.id ?? parseDedicatedHost(state, id)?.fingerprint;
+  const host = findMachineId(state, guest.host);
+  return host && formatGuestMachineId(host, guest);
+}
+
 function parsePush(
   state: StateIndex,
   id: string,
   scriptsByVersion: Record<string, Scripts> | undefined,
   texts: Scripts,
 ): Pick<DeployedMachine, "files" | "scripts" | "commands" | "pushedAt" | "copy"> {
-  const instanceId = state.ofType(INSTANCE_TYPE)[id]?.id ?? parseDedicatedHost(state, id)?.fingerprint;
+  const instanceId = findMachineId(state, id);
   const [scripts, secrets, config] = ["scripts", "secrets", "config"].map((step) => {
     const command = state.ofType(REMOTE_COMMAND_TYPE)[`${id}-${step}`];
     // If deploying to a recreated server fails, the state keeps the old instance's Commands.
@@ -177,7 +193,7 @@ function parseCloudResources(
 
 /** A server's Neutron ports, in the order of its network interfaces. */
 export function listPortNames(role: Role): PortName[] {
-  return role === "load-balancer" ? ["external", "internal"] : ["internal"];
+  return role === "load-balancer" ? ["external", "internal"] : [role === "host" ? "external" : "internal"];
 }
 
 /** Returns the server's host name in OpenStack, which may differ from the name in a plan that was not applied. */

@@ -7,7 +7,7 @@ import {
 } from "../plan/serverMetadata.ts";
 import { parseStep } from "./parseStep.ts";
 import { ServerConfig } from "./ServerFiles.ts";
-import { listPortNames } from "./parseInventory.ts";
+import { findMachineId, listPortNames } from "./parseInventory.ts";
 import { type DeployedServer, ONE_TIME_SERVER_STEPS } from "./deployed.ts";
 import { StateIndex, readText } from "./StateIndex.ts";
 import { type StateResource, INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE } from "./resources.ts";
@@ -16,6 +16,8 @@ import { includesPushEvent, REMOVAL_REASON } from "./pushTriggers.ts";
 import { omitUndefined } from "../base/collections.ts";
 import { type DedicatedHostRecord, parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
 import { type Role } from "../plan/servers.ts";
+import { formatGuestSize } from "../tiers/compact/plan.ts";
+import { parseGuest } from "../tiers/compact/state.ts";
 
 type Metadata = Partial<Record<string, string>>;
 
@@ -25,7 +27,7 @@ type PushFacts = Pick<
   "id" | "role" | "hostname" | "pushed" | "supportsDecommission" | "labels" | "isDecommissioned"
 >;
 
-/** Parses the Nova instance or the dedicated host of a machine, if it has one. */
+/** Parses the Nova instance, dedicated host or guest of a machine, if it has one. */
 export function parseServer(
   state: StateIndex,
   machine: DeployedMachine,
@@ -37,7 +39,9 @@ export function parseServer(
   const host = parseDedicatedHost(state, id);
   const found = instance
     ? parseInstance(state, instance, machine, config)
-    : host && parseHost(host, role, config, command("adoption"));
+    : host
+      ? parseHost(host, role, config, command("adoption"))
+      : parseGuestServer(state, machine, config, command("guest"));
   if (!found) return undefined;
   const scripts = parseStep(command("scripts"));
   const hasLoggedIn = scripts.machine === found.machine;
@@ -97,16 +101,41 @@ function parseHost(
 ): Omit<DeployedServer, keyof PushFacts> {
   return {
     ...{ machine: fingerprint, firstHostKey: fingerprint, zone, flavor: "", image: "", imageId: "", lostPorts: [] },
-    // Like a Neutron port, a host has both its old and its new addresses during a change.
-    addresses: Object.fromEntries(
-      listPortNames(role).map((port) => [
-        port,
-        [...new Set([...(config?.listPortAddresses(port) ?? []), ...(addresses[port] ?? [])])],
-      ]),
-    ),
+    addresses: mergeAddresses(role, config, addresses),
     disk,
     release: adoption && (adoption.retainOnDelete ? "skipped" : "due"),
   };
+}
+
+/** A guest is gone with its host. */
+function parseGuestServer(
+  state: StateIndex,
+  { id, role }: DeployedMachine,
+  config: ServerConfig | undefined,
+  creation: StateResource | undefined,
+): Omit<DeployedServer, keyof PushFacts> | undefined {
+  const [guest, machine] = [parseGuest(state, id), findMachineId(state, id)];
+  if (!guest || machine === undefined) return undefined;
+  return {
+    ...{ machine, guest, user: guest.user, flavor: formatGuestSize(guest.size), zone: "", image: "", imageId: "" },
+    addresses: mergeAddresses(role, config, guest.addresses),
+    lostPorts: [],
+    release: creation?.retainOnDelete ? "skipped" : undefined,
+  };
+}
+
+/** Like a Neutron port, a machine has both its old and its new addresses during a change. */
+function mergeAddresses(
+  role: Role,
+  config: ServerConfig | undefined,
+  recorded: DeployedServer["addresses"],
+): DeployedServer["addresses"] {
+  return Object.fromEntries(
+    listPortNames(role).map((port) => [
+      port,
+      [...new Set([...(config?.listPortAddresses(port) ?? []), ...(recorded[port] ?? [])])],
+    ]),
+  );
 }
 
 function readRootDisk(instance: StateResource): Pick<DeployedServer, "image" | "imageId" | "bootVolume"> {

@@ -68,6 +68,7 @@ export const FLOATING_IP_TYPE = "openstack:networking/floatingIp:FloatingIp";
 export const HA_CLUSTER_TYPE = "ha-cluster:index:HaCluster";
 export const DEDICATED_CLUSTER_TYPE = "ha-cluster:dedicated:Hosts";
 export const DEDICATED_HOST_TYPE = "ha-cluster:dedicated:Machine";
+export const GUEST_TYPE = "ha-cluster:compact:Guest";
 export const FRONT_NETWORK_TYPE = "ha-cluster:openstack:FrontNetwork";
 export const CLUSTER_TYPE = "ha-cluster:index:Cluster";
 export const PROTECTION_TYPE = "ha-cluster:index:Protection";

@@ -6,6 +6,7 @@ import { type Change, serversToCreate } from "../../core/diff/change.ts";
 import { configKeyForBootVolume, configKeyForImage } from "../../core/diff/checks/machines.ts";
 import type { PlannedServer } from "../../core/plan/plan.ts";
 import { lookupOptions } from "../cloud/provider.ts";
+import { COMPACT_DEBIAN_RELEASE } from "../../core/tiers/compact/plan.ts";
 
 /** Refuses an image from which a new server could not boot, or that ha-cluster does not support. */
 export async function checkNewServerImages(change: Change): Promise<Problem[]> {
@@ -20,6 +21,7 @@ export async function checkNewServerImages(change: Change): Promise<Problem[]> {
     return [
       ...(isInUse ? [] : await checkImageProperties(configKeyForImage(users[0]!), name, image.properties)),
       ...users.flatMap((server) => checkBootVolumeSize(server, image.minDiskGb)),
+      ...(users[0]!.role === "host" ? checkHostRelease(name, detectDebianRelease({ ...image.properties, name })) : []),
     ];
   };
   return (await Promise.all([...new Set(servers.flatMap(({ image }) => image ?? []))].map(checkImage))).flat();
@@ -47,6 +49,13 @@ async function checkImageProperties(
   // Glance does not report the kernel of an image, so this image may work.
   await pulumi.log.warn(formatProblem(problem));
   return [];
+}
+
+function checkHostRelease(name: string, release = COMPACT_DEBIAN_RELEASE): Problem[] {
+  const cause = `${name} is Debian ${release}, but the hosts of \`machines.compact\` need Debian ${COMPACT_DEBIAN_RELEASE}`;
+  return release === COMPACT_DEBIAN_RELEASE
+    ? []
+    : [{ path: "image", cause, hint: "use a name from `openstack image list`" }];
 }
 
 function checkBootVolumeSize(server: PlannedServer, minDiskGib: number): Problem[] {

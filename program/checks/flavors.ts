@@ -97,7 +97,7 @@ async function queryFlavorDiskGib(name: string): Promise<number | string> {
 export async function checkAppProcessesFitMemory({ source, appServers }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
   const customized = appServers.filter((node) => !isDefaultCapacity(node.capacity, getAppRuntime(node)));
-  const flavors = [...new Set(customized.map(({ flavor }) => flavor!))];
+  const flavors = [...new Set(customized.flatMap(({ flavor, guest }) => (guest ? [] : flavor!)))];
   const memoryByFlavor = new Map(
     await Promise.all(flavors.map(async (name) => [name, await queryFlavorMemory(name)] as const)),
   );
@@ -105,12 +105,12 @@ export async function checkAppProcessesFitMemory({ source, appServers }: Plan): 
     customized.flatMap((node): Problem[] => {
       const { processes } = node.capacity;
       const { memoryMibPerProcess: perProcess = 0 } = getAppRuntime(node);
-      const available = memoryByFlavor.get(node.flavor!)!;
+      const available = node.guest?.memory ?? memoryByFlavor.get(node.flavor!)!;
       if (processes * perProcess <= available) return [];
       return [
         {
           path: formatKeyPath(["appServers", node.group, "processes"]),
-          cause: `${processes} processes need ${processes * perProcess} MiB of memory even with the smallest application, but ${node.flavor!} has ${available}`,
+          cause: `${processes} processes need ${processes * perProcess} MiB of memory even with the smallest application, but ${node.guest ? "each server" : node.flavor!} has ${available}`,
           hint: `use at most ${Math.floor(available / perProcess)} (fewer if a process needs more than ${perProcess} MiB), or a larger \`${configKeyForFlavor(node)}\``,
         },
       ];

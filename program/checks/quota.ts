@@ -124,24 +124,26 @@ function countNewNetworkResources(
   const vips = listReservedVips(plan).filter(
     (address) => !deployed.vipReservationPortNames.includes(vipPortName(address)),
   );
-  const ports = vips.length + servers.reduce((sum, { role }) => sum + (role === "load-balancer" ? 2 : 1), 0);
+  const ports =
+    vips.length + servers.length + servers.filter(({ role }) => role === "load-balancer" || role === "host").length;
   const isFirst = deployed.customer === undefined;
+  const addsInternalNetwork = isFirst && !plan.hosts;
   const isNew = (zone: string): boolean => {
     const zoneServers = [...plan.stores, ...(plan.storage?.servers ?? [])].filter(
       (node) => firewallZoneOf(node) === zone,
     );
     return isFirst || (zoneServers.length > 0 && zoneServers.every((node) => servers.includes(node)));
   };
-  const zones = Object.entries(plan.firewall.cloudFlows).flatMap(([zone, flows]) => (isNew(zone) ? [flows] : []));
+  const zones = Object.entries(plan.firewall.cloudFlows).flatMap(([zone, flows]) => (isNew(zone) ? [flows!] : []));
   const rules = zones.flat().flatMap(listRuleSources);
   const { routers, subnets, floatingIps } = countNewFrontResources(plan, deployed);
-  const networks = routers + (isFirst ? 1 : 0);
+  const networks = routers + (addsInternalNetwork ? 1 : 0);
   return {
     // The router has a port in each front subnet. OVN adds a metadata port to each network, even without DHCP, and
     // Neutron doesn't tell a project whether it uses OVN.
     ports: ports + subnets + networks + (isFirst && plan.internal.gateway !== undefined ? 1 : 0),
     networks,
-    subnets: subnets + (isFirst ? internalSubnets(plan.internal).length : 0),
+    subnets: subnets + (addsInternalNetwork ? internalSubnets(plan.internal).length : 0),
     routers,
     "floating IPs": floatingIps,
     "security groups": zones.length,
@@ -149,9 +151,10 @@ function countNewNetworkResources(
   };
 }
 
-function countNewFrontResources({ external, vips, loadBalancers }: Plan, { routed }: Deployed) {
+function countNewFrontResources({ external, vips, loadBalancers, hosts = [] }: Plan, { routed }: Deployed) {
   if (!external.routed) return { routers: 0, subnets: 0, floatingIps: 0 };
   const addresses = [...vips, ...loadBalancers.map((node) => node.external)].map(({ ipv4 }) => ipv4!);
+  addresses.push(...hosts.map(({ address }) => address));
   return {
     routers: routed ? 0 : 1,
     subnets: (routed?.cidr ? 0 : 1) + (external.ipv6 && !routed?.ipv6Prefix ? 1 : 0),

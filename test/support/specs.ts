@@ -193,3 +193,12 @@ export const WITH_QUORUM_RISK = {
   datacenters: { dc1: {}, dc2: {} },
   quorumRisk: { acceptedBy: "the tests", on: "2026-11-22" },
 };
+
+/** The keys that put the default test cluster on three dedicated hosts. */
+export const COMPACT_KEYS = {
+  machines: {
+    source: "dedicated",
+    compact: { addresses: { dc1: "203.0.113.21", dc2: "203.0.113.22", dc3: "203.0.113.23" } },
+  },
+  nameservers: ["203.0.113.53"],
+};

@@ -18,6 +18,7 @@ const COMPONENTS = {
   store: "StoreServer",
   storage: "StorageServer",
   "app-server": "AppServer",
+  host: "Host",
 };
 
 /** The state of a cluster deployed from this plan, in `pulumi stack export` format. Unused fields are omitted. */

@@ -66,9 +66,13 @@ export interface FaultTimes {
   healed: number;
 }
 
-/** Lists the servers of a datacenter. Load balancers come last, because they are the jump hosts for the others. */
+/** Lists the servers of a datacenter, without their host. Load balancers come last, because they are the jump hosts for the others. */
 export function listDatacenterServers(fleet: Fleet, datacenter: string): string[] {
-  const servers = fleet.listServers().filter((name) => fleet.outputs.servers[name]!.datacenter === datacenter);
+  const servers = fleet
+    .listServers()
+    .filter(
+      (name) => fleet.outputs.servers[name]!.datacenter === datacenter && !fleet.listServers("host").includes(name),
+    );
   const isBalancer = (name: string): boolean => fleet.outputs.servers[name]!.role === "load-balancer";
   return [...servers.filter((name) => !isBalancer(name)), ...servers.filter(isBalancer)];
 }

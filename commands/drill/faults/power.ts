@@ -1,5 +1,5 @@
 import type { PowerControl } from "./cloud.ts";
-import type { Fault, FaultContext, RevertFault } from "./fault.ts";
+import { datacenterOf, type Fault, type FaultContext, listDatacenterServers, type RevertFault } from "./fault.ts";
 
 /** Faults of a whole server, which require the cloud API. */
 export const powerFaults: Fault[] = [
@@ -17,6 +17,11 @@ export const powerFaults: Fault[] = [
   ),
 ];
 
+/** In the compact layout, the active load balancer has no power of its own. */
+function findHost({ fleet, activeBalancer }: FaultContext): string | undefined {
+  return fleet.listServers("host").find((host) => datacenterOf(fleet, host) === datacenterOf(fleet, activeBalancer));
+}
+
 function definePowerFault(
   name: string,
   description: string,
@@ -28,8 +33,14 @@ function definePowerFault(
     description,
     kind: "crash",
     needs: "cloud",
-    listAffectedServers: ({ activeBalancer: active }) => [active],
-    async inject({ cloud, activeBalancer: active }: FaultContext): Promise<RevertFault> {
+    listAffectedServers: (context) => {
+      const host = findHost(context);
+      return host
+        ? [host, ...listDatacenterServers(context.fleet, datacenterOf(context.fleet, host))]
+        : [context.activeBalancer];
+    },
+    async inject(context: FaultContext): Promise<RevertFault> {
+      const [cloud, active] = [context.cloud, findHost(context) ?? context.activeBalancer];
       if (!cloud) throw new Error(`the fault ${name} requires access to the cloud API that manages ${active}`);
       const startedAt = Date.now();
       let revertedAt: number | undefined;

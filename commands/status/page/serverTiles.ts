@@ -17,6 +17,7 @@ export const ROLE_TITLES: Record<Role, string> = {
   witness: "Witness",
   store: "Store",
   storage: "Storage",
+  host: "Host",
 };
 
 /** The roles in the order in which a request passes them. */

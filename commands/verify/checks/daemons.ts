@@ -21,6 +21,7 @@ import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage.ts";
 import { ACCESS_LOG_SERVICE } from "../../../core/tiers/balancer/plan/accessLog.ts";
 import { MONITORING_UNITS } from "../../../core/tiers/monitoring/monitoring.ts";
 import { FIREWALL_FILE, ServerFiles, filesOf } from "../../../core/state/ServerFiles.ts";
+import { HOST_SERVICE } from "../../../core/tiers/compact/renderHostFiles.ts";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
@@ -72,6 +73,7 @@ const DAEMONS_BY_ROLE: Record<Role, Daemon[]> = {
   ],
   database: [CONNECTIVITY_MONITOR, DISK_RESERVE_DAEMON, FIREWALL_DAEMON],
   witness: [FIREWALL_DAEMON],
+  host: [{ ...FIREWALL_DAEMON, unit: HOST_SERVICE, runMode: "always" }, FIREWALL_DAEMON],
   store: [CONNECTIVITY_MONITOR, DISK_MONITOR, FIREWALL_DAEMON],
   storage: [
     ...STORAGE_SERVICES.map((name): Daemon => ({

@@ -48,7 +48,7 @@ export function checkStoreAndWitnessHealth(
   { name: where, role }: DeployedMachine,
   { storeProblems, storeWarnings, backends }: MachineFacts,
 ): Finding[] {
-  const base = { check: role === "witness" ? "databases" : "stores", where } as const;
+  const base = { check: role === "witness" ? "databases" : role === "host" ? "daemons" : "stores", where } as const;
   const writers = listElectedWriters(backends).flatMap(({ what, up }): Finding[] => {
     if (up.length === 1) return [];
     const found = up.join(" and ") || "none";
@@ -57,7 +57,12 @@ export function checkStoreAndWitnessHealth(
   });
   return [
     ...storeProblems.map((found) =>
-      createRedeployFinding("config", { ...base, what: "store health", expected: "healthy", found }),
+      createRedeployFinding("config", {
+        ...base,
+        what: `${role === "host" ? role : "store"} health`,
+        expected: "healthy",
+        found,
+      }),
     ),
     ...storeWarnings.map((line): Finding => {
       const [found = "", hint = ""] = line.split(" => ");

@@ -63,7 +63,7 @@ export interface MachineFacts {
   diskReserveProblem?: string;
   /** The backup status reported by the server. Empty if backups are not configured. */
   backup: Map<string, string>;
-  /** The health problems reported by a data store server or a quorum witness. */
+  /** The health problems reported by a data store server, a quorum witness or a host. */
   storeProblems: string[];
   /** Problems that will make the store server or witness fail later, as `PROBLEM => HINT`. */
   storeWarnings: string[];

@@ -5,6 +5,9 @@ import { APP_OPTION_KEYS } from "../../tiers/app/options.ts";
 import { MACHINE_SOURCES } from "../../base/machineSources.ts";
 import { checkHostKeysDiffer } from "../../hosts/checks/login.ts";
 
+/** The sections that have a role's `flavor`, `image`, `bootVolume` and `guest`. */
+export const ROLE_KEYS = [["loadBalancers"], ["database"], ["storage"], ["stores", "*"], ["appServers", "*"]];
+
 /** Stack file keys that apply only when ha-cluster creates the servers in OpenStack. `*` stands for any name. */
 const CLOUD_ONLY_KEYS: KeyPathSegment[][] = [
   ["image"],
@@ -14,15 +17,14 @@ const CLOUD_ONLY_KEYS: KeyPathSegment[][] = [
   ["external", "routed"],
   ["external", "reserveVips"],
   ["external", "ipv6", "slaac"],
-  ...[["loadBalancers"], ["database"], ["storage"], ["stores", "*"], ["appServers", "*"]].flatMap((tier) =>
-    ["flavor", "image", "bootVolume"].map((key) => [...tier, key]),
-  ),
+  ...ROLE_KEYS.flatMap((tier) => ["flavor", "image", "bootVolume"].map((key) => [...tier, key])),
   ["storage", "volumeType"],
   ["storage", "volumeZone"],
 ];
 
 /** Stack file keys that apply only when ha-cluster owns the servers. */
 const OWNED_SERVER_KEYS: KeyPathSegment[][] = [
+  ["machines", "compact"],
   ["clusterName"],
   ["database"],
   ["backup"],
@@ -158,7 +160,7 @@ export function listInapplicableKeys(raw: Record<string, unknown>): KeyPathSegme
   return patterns.flatMap((pattern) => findKeys(raw, pattern));
 }
 
-function findKeys(value: unknown, [first, ...rest]: KeyPathSegment[]): KeyPathSegment[][] {
+export function findKeys(value: unknown, [first, ...rest]: KeyPathSegment[]): KeyPathSegment[][] {
   if (first === undefined) return [[]];
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value)

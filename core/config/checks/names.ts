@@ -132,7 +132,8 @@ export function nonAppServerIds({
   datacenters,
   stores,
   storage,
-}: Pick<PartialStackFile, "datacenters" | "stores" | "storage">): Map<string, string> {
+  machines,
+}: Pick<PartialStackFile, "datacenters" | "stores" | "storage" | "machines">): Map<string, string> {
   const storeKeys = sortedKeys(stores).map((name) => [name, `stores.${name}`] as const);
   return new Map(
     sortedKeys(datacenters).flatMap((name) => {
@@ -140,6 +141,7 @@ export function nonAppServerIds({
         ? { lb: "loadBalancers", db: "database" }
         : { witness: `datacenters.${name}` };
       if (storage && storage.nfs === undefined) roleKeys["storage"] = "storage";
+      if (machines?.compact) roleKeys["host"] = "machines.compact";
       return [...Object.entries(roleKeys), ...storeKeys].map(([kind, key]) => [`${kind}-${name}`, key] as const);
     }),
   );

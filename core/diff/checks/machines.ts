@@ -63,7 +63,7 @@ function findConfigKeyThatStopsServers({
 }
 
 export function configKeyForFlavor(node: PlannedServer): string {
-  return configKeyForRoleSetting(node, "flavor");
+  return configKeyForRoleSetting(node, node.guest ? "guest" : "flavor");
 }
 
 /** The configuration key that sets the image for this server's role or group. */
@@ -75,8 +75,10 @@ export function configKeyForBootVolume(node: PlannedServer): string {
   return configKeyForRoleSetting(node, "bootVolume");
 }
 
-function configKeyForRoleSetting(node: PlannedServer, key: "flavor" | "image" | "bootVolume"): string {
+function configKeyForRoleSetting(node: PlannedServer, key: "flavor" | "image" | "bootVolume" | "guest"): string {
   switch (node.role) {
+    case "host":
+      return key === "image" ? key : `machines.compact.${key}`;
     case "load-balancer":
       return `loadBalancers.${key}`;
     case "database":

@@ -1,6 +1,6 @@
 import type { Problem } from "../../config/problems.ts";
 import { formatKeyPath, formatNameList } from "../../config/schema/messages.ts";
-import { type DedicatedHostsPlan, listServers } from "../../plan/plan.ts";
+import { type DedicatedHostsPlan, listMachines } from "../../plan/plan.ts";
 import type { Change } from "../../diff/change.ts";
 
 type HostChange = Pick<Change, "kept" | "unfinished" | "protectedServers">;
@@ -36,7 +36,9 @@ export function configKeyForHostKey(id: string): string {
 }
 
 export function checkHostKeysRecorded(plan: DedicatedHostsPlan, change: HostChange): Problem[] {
-  const missing = listServers(plan).filter(({ id }) => getInstalledHostKey(plan, change, id).fingerprint === undefined);
+  const missing = listMachines(plan).filter(
+    ({ id }) => getInstalledHostKey(plan, change, id).fingerprint === undefined,
+  );
   if (missing.length === 0) return [];
   return [
     {
@@ -63,12 +65,12 @@ export function checkHostKeysUnchanged(
 }
 
 export function warnUnusedHostKeys(plan: DedicatedHostsPlan): Problem[] {
-  const ids = listServers(plan).map(({ id }) => id);
+  const ids = listMachines(plan).map(({ id }) => id);
   return Object.keys(plan.hostKeys)
     .filter((id) => !ids.includes(id))
     .map((id) => ({
       path: configKeyForHostKey(id),
-      cause: "is not the ID of a server of this cluster",
+      cause: "is not the ID of a host of this cluster",
       hint: "remove it",
     }));
 }

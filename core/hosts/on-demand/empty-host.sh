@@ -9,6 +9,9 @@ for tool in systemctl ip perl; do
     command -v $tool >/dev/null || echo "missing $tool"
 done
 /usr/sbin/sshd -T 2>/dev/null | grep -qi '^subsystem sftp ' || echo "missing sftp"
+# Without a mirror, Debian's installer leaves only the DVD and the security updates.
+# shellcheck disable=SC2016 # expanded by apt-get
+apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE)' | grep -qvE '^cdrom:|-(security|updates)$' || echo "mirror none"
 
 ip -o link show | awk -F '[:@] *' '{ print "interface", $2 }'
 for kind in bond bridge vlan; do
@@ -25,6 +28,7 @@ for path in /var/lib/mysql /var/lib/postgresql /var/lib/etcd /var/lib/redis /var
     # Packages create empty folders, dot files and a placeholder page.
     [ -z "$(find -H $path -type f ! -name '.*' ! -name 'index*.html' -print -quit 2>/dev/null)" ] || echo "data $path"
 done
+[ ! -x /usr/sbin/mariadbd ] || [ -d /var/lib/mysql/mysql ] || echo "emptied mariadb"
 # Whatever else the host is used for, it most likely accepts connections.
 ss -ltnp | awk 'NR > 1 && $4 !~ /^(127\.|\[::1\])/ && $4 !~ /:(22|5355)$/ {
     print "listener", $4, (split($0, quoted, "\"") > 1 ? quoted[2] : "?")

@@ -1,8 +1,11 @@
 import { hash } from "node:crypto";
 import { stringify } from "yaml";
-import { listServers, type Plan, type PlannedServer } from "../../plan/plan.ts";
-import { listInstallationAddresses } from "../../push/render/network.ts";
+import { listMachines, type Plan, type PlannedServer } from "../../plan/plan.ts";
+import { type InterfaceStanza, listInstallationAddresses } from "../../push/render/network.ts";
 import { describeCloudInitLogin } from "../../push/render/describeCloudInitLogin.ts";
+import { networkContainsIp, parseIp } from "../../config/ip.ts";
+import { parseNetworkOrThrow } from "../../plan/addresses.ts";
+import type { HostServer } from "../../plan/servers.ts";
 
 /** What the operator installs for one server. This is also the JSON of `ha-cluster hosts list`. */
 export interface HostInstallation {
@@ -24,16 +27,19 @@ export interface HostInstallation {
 
 /** Describes the dedicated hosts of a plan, sorted by datacenter. */
 export function listHostInstallations(plan: Plan): HostInstallation[] {
-  return listServers(plan)
+  return listMachines(plan)
     .toSorted((a, b) => a.datacenter.localeCompare(b.datacenter, "en"))
     .map((node) => ({
       id: node.id,
       hostname: node.hostname,
       datacenter: node.datacenter,
-      interfaces: listInstallationAddresses(plan, node).map(({ device, address, prefixLength, gateway }) => ({
+      interfaces: (node.role === "host"
+        ? [suggestHostInterface(plan, node)]
+        : listInstallationAddresses(plan, node)
+      ).map(({ device, address, prefixLength, gateway }) => ({
         name: device,
         network: address === node.internal ? "internal" : "external",
-        macAddress: deriveMacAddress(`${plan.clusterName} ${address}`),
+        macAddress: deriveMacAddress(plan, address),
         address: `${address}/${prefixLength}`,
         ...(gateway !== undefined && { gateway }),
         allowedAddresses: [address, ...listFurtherAddresses(plan, node, address)],
@@ -41,16 +47,32 @@ export function listHostInstallations(plan: Plan): HostInstallation[] {
     }));
 }
 
-function listFurtherAddresses({ storage }: Plan, node: PlannedServer, address: string): string[] {
+/** A host of the compact layout may have any network configuration. This is the simplest one. */
+function suggestHostInterface({ external: { ipv4 } }: Plan, { address }: HostServer): InterfaceStanza {
+  const network = parseNetworkOrThrow(ipv4.cidr);
+  return networkContainsIp(network, parseIp(address)!)
+    ? { device: "eth0", address, prefixLength: network.prefixLength, gateway: ipv4.gateway }
+    : { device: "-", address, prefixLength: 32 };
+}
+
+function listFurtherAddresses({ storage, loadBalancers }: Plan, node: PlannedServer, address: string): string[] {
+  if (node.role === "host")
+    return loadBalancers
+      .filter(({ datacenter }) => datacenter === node.datacenter)
+      .flatMap(({ external, externalPairs }) => [external.ipv4, external.ipv6 ?? [], externalPairs].flat());
   if (node.role === "storage") return [storage!.vip];
   if (node.role !== "load-balancer") return [];
   return address === node.internal ? node.internalPairs : [node.external.ipv6 ?? [], node.externalPairs].flat();
 }
 
 /** Returns a locally administered unicast address. */
-function deriveMacAddress(seed: string): string {
-  return `02${hash("sha256", seed).slice(0, 10).replace(/../g, ":$&")}`;
+export function deriveMacAddress({ clusterName }: Plan, seed: string): string {
+  return `02${hash("sha256", `${clusterName} ${seed}`).slice(0, 10).replace(/../g, ":$&")}`;
 }
+
+/** cloud-init prints the fingerprint only once, on a console that may keep no log. */
+const SHOW_FINGERPRINT_AT_LOGIN =
+  "mkdir -p /etc/issue.d; ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub >/etc/issue.d/host-key.issue; agetty --reload || :";
 
 /** Renders the three files of cloud-init's NoCloud source. They hold no secret. */
 export function renderCloudInitFiles(
@@ -68,6 +90,7 @@ export function renderCloudInitFiles(
       path: `/etc/systemd/network/05-ha-cluster-${name}.link`,
       content: `[Match]\nMACAddress=${macAddress}\n\n[Link]\nName=${name}\n`,
     })),
+    runcmd: [SHOW_FINGERPRINT_AT_LOGIN],
   };
   const ethernets = interfaces.map(({ name, macAddress, address, gateway }): [string, object] => [
     name,

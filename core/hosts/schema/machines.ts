@@ -1,5 +1,6 @@
 import { booleanSchema, docs, listOf, mapOf, patternStringSchema, secret, section, text } from "../../base/fields.ts";
 import { existingLoadBalancerSchema } from "./existingHosts.ts";
+import { compactSchema } from "../../tiers/compact/schema.ts";
 
 /**
  * The schema of `machines`: where the servers come from, and how to recognize hosts that ha-cluster did not create.
@@ -29,6 +30,7 @@ export const machinesSchema = section(
         limits: "different for each host",
         effect: "replace: Only through `ha-cluster replace`",
       }),
+    compact: compactSchema,
     privateKey: secret("the private SSH key (a secret)").optional().register(docs, {
       description: "The private SSH key for all hosts and jump hosts, in OpenSSH or PEM format; **secret**",
       default: "**required** with `existing`",

@@ -1,5 +1,13 @@
 import { hasCloud } from "../../base/machineSources.ts";
-import { networkContainsIp, containsNetwork, formatIp, parseIp } from "../../config/ip.ts";
+import {
+  networkContainsIp,
+  containsNetwork,
+  formatIp,
+  formatNetwork,
+  networkSize,
+  nthIp,
+  parseIp,
+} from "../../config/ip.ts";
 import type { Problem } from "../../config/problems.ts";
 import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../../config/spec.ts";
 import { parseNetworkOrThrow } from "../addresses.ts";
@@ -21,6 +29,7 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
     owners.set(node.external.ipv4, node.id);
     if (node.external.ipv6 !== undefined) owners.set(node.external.ipv6, node.id);
   }
+  for (const { id, address } of planned.hosts ?? []) owners.set(address, id);
   for (const node of listServers(planned)) {
     owners.set(node.internal, node.id);
   }
@@ -47,6 +56,13 @@ function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
       },
     ];
   });
+  for (const { id, external } of planned.loadBalancers)
+    if (owners.get(external.ipv4) !== id)
+      problems.push({
+        path: "external.ipv4.loadBalancers",
+        cause: `gives ${id} the address ${external.ipv4}, which is that of ${owners.get(external.ipv4)!}`,
+        hint: "list three addresses that no host has",
+      });
   if (reservingStore && !owners.has(spec.internal.vip))
     problems.push({
       path: "internal.vip",
@@ -105,11 +121,16 @@ function checkInternalNetworkSize(spec: Spec, planned: Plan): Problem[] {
   const last = addresses.reduce((a, b) => (a.value > b.value ? a : b));
   // The last address of an IPv4 network is its broadcast address.
   if (networkContainsIp(internal, { ...last, value: last.value + 1n })) return [];
+  // Each doubling adds a subnet, which has two unusable addresses.
+  const doublings = Math.ceil(Math.log2((Number(last.value - internal.first) + 32) / Number(networkSize(internal))));
+  const larger = formatNetwork(
+    parseNetworkOrThrow(`${formatIp(nthIp(internal, 0n))}/${internal.prefixLength - doublings}`),
+  );
   return [
     {
       path: "internal.cidr",
       cause: `${spec.internal.cidr} is too small for the servers: the last address would be ${formatIp(last)}`,
-      hint: "set a larger internal network, or fewer application servers (appServers.*.perDatacenter)",
+      hint: `set it to ${larger}, or use fewer application servers`,
     },
   ];
 }

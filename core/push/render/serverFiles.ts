@@ -25,6 +25,7 @@ import {
   renderDatabaseSecretFiles,
 } from "../../tiers/database/render/databaseFiles.ts";
 import { renderLoadBalancerFiles, renderLoadBalancerSecretFiles } from "../../tiers/balancer/render/balancerFiles.ts";
+import { renderHostFiles } from "../../tiers/compact/renderHostFiles.ts";
 
 /** Renders all files that ha-cluster installs on a server, except secrets. */
 export function renderServerFiles(plan: Plan, node: PlannedServer, samples: SampleAppFiles): ConfigFile[] {
@@ -49,6 +50,8 @@ function renderRoleFiles(plan: Plan, node: PlannedServer, samples: SampleAppFile
       return [...renderStorageSystemFiles(plan, node), ...renderStorageServerFiles(plan, node)];
     case "app-server":
       return renderAppServerFiles(plan, node, samples);
+    case "host":
+      return renderHostFiles(plan, node);
   }
 }
 
@@ -76,6 +79,7 @@ export function renderRoleSecretFiles(
     case "database":
       return renderDatabaseSecretFiles(requireDatabaseCluster(plan), passwords.database, passwords);
     case "witness":
+    case "host":
       return [];
     case "store":
       return renderStoreSecretFiles(plan, node, passwords, passwords.backup);

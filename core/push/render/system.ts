@@ -1,4 +1,4 @@
-import type { Plan, PlannedServer } from "../../plan/plan.ts";
+import type { InternalServer, Plan, PlannedLoadBalancer } from "../../plan/plan.ts";
 import { SERVER_SCRIPTS_DIR, type ConfigFile, file } from "../../base/file.ts";
 import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "./logins.ts";
 import {
@@ -16,7 +16,7 @@ import { firewallZoneOf } from "../../plan/firewall.ts";
 /** Records `internal.gateway`. A server's default route does not show whether it leads to a router or to a VIP. */
 export const INTERNAL_GATEWAY_FILE = "/etc/ha-cluster/internal-gateway";
 
-const CONNTRACK_DROP_IN = file(
+export const CONNTRACK_DROP_IN = file(
   "/etc/systemd/system/nftables.service.d/ha-cluster.conf",
   `[Service]\nExecStartPost=-${SERVER_SCRIPTS_DIR}/connection-table.sh\n`,
 );
@@ -32,7 +32,7 @@ interface SystemSettings extends NftablesOptions {
 /** Renders a server's network, firewall and other system files. */
 export function renderSystemFiles(
   plan: Plan,
-  node: PlannedServer,
+  node: PlannedLoadBalancer | InternalServer,
   { sysctls = BASE_SYSCTLS, heldPackages, services, ...firewall }: SystemSettings,
 ): ConfigFile[] {
   const isBalancer = node.role === "load-balancer";

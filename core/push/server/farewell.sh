@@ -4,7 +4,7 @@
 #
 # Usage: farewell.sh ROLE (the file name is stored in the Pulumi state, so it must not change)
 #
-#   ROLE  load-balancer, database, witness, store, storage or app-server; see roles.sh
+#   ROLE  load-balancer, database, witness, store, storage, app-server or host; see roles.sh
 set -eu
 umask 022
 trap '' HUP PIPE

@@ -8,7 +8,7 @@
 #   patch.sh ROLE serves        Checks the server's health, and prints the problem if there is one.
 #   patch.sh ROLE restarts      Prints what the server must restart for; see required_restart in roles.sh.
 #
-#   ROLE  load-balancer, database, witness, store, storage or app-server; see roles.sh
+#   ROLE  load-balancer, database, witness, store, storage, app-server or host; see roles.sh
 set -eu
 umask 022
 trap '' HUP PIPE

@@ -1,7 +1,7 @@
 #!/bin/sh
 # push.sh ROLE BUNDLE [WHO] <bundle: applies a set of configuration files completely, or leaves the server unchanged.
 #
-#   ROLE    load-balancer, database, witness, store, storage or app-server; see roles.sh
+#   ROLE    load-balancer, database, witness, store, storage, app-server or host; see roles.sh
 #   BUNDLE  files (not confidential) or secrets; each is pushed separately. "packages" takes the files of a new server,
 #           and only installs the packages that they need.
 #   WHO     the author of the change, for the server's push history

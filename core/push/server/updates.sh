@@ -130,7 +130,7 @@ print_held_package() {
 }
 
 # list_stale_processes: prints "own|other PROGRAM FILE" for each process that uses an executable or library that has
-# since been replaced. Login sessions are skipped, because they are temporary.
+# since been replaced. Skips login sessions, which are temporary, and guests, which are patched themselves.
 list_stale_processes() {
     local role_units pid file group owner
     role_units="/($(call_role_hook daemons | paste -s -d '|'))(-[a-z]+)?\\.service"
@@ -138,7 +138,7 @@ list_stale_processes() {
         sed 's|^/proc/\([0-9]*\)/maps:.* \(/[^ ]*\) (deleted)$|\1 \2|' | sort -u | while read -r pid file; do
         group=$(cat "/proc/$pid/cgroup" 2>/dev/null) || continue
         case $group in
-        *user.slice*) continue ;;
+        *user.slice* | */lxc.payload.*) continue ;;
         */ssh.service*) [ "$pid" = "$(unit_property ssh MainPID)" ] || continue ;;
         esac
         owner=other

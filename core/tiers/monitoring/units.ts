@@ -2,6 +2,7 @@ import { renderSystemdSandbox } from "../../base/confinement.ts";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
 import { ALERTMANAGER_CONFIG_FILE } from "./alertmanager.ts";
 import { MONITORING_DIR, MONITORING_PORTS as PORTS, PROMETHEUS_CONFIG_FILE } from "./monitoring.ts";
+import type { Server } from "../../plan/servers.ts";
 
 /*
  * The units replace Debian's under the same names. A package update therefore restarts them, and Debian's defaults,
@@ -27,18 +28,21 @@ const NODE_COLLECTORS = [
 const unitFile = (name: string, text: string): ConfigFile => file(`/etc/systemd/system/${name}`, text);
 
 /** Renders the units that every monitored server runs. */
-export function renderExporterUnits(address: string): ConfigFile[] {
+export function renderExporterUnits({ internal: address, role, guest }: Server): ConfigFile[] {
+  // A guest would report the OOM kills of its whole host, and a host the disks of all its guests.
+  const collectors = NODE_COLLECTORS.filter((name) => !guest || name !== "vmstat");
+  const guestMounts = role === "host" ? "|var/lib/ha-cluster-guests/|var/lib/incus/" : "";
   return [
     unitFile("monitoring.slice", "[Slice]\nCPUWeight=20\n"),
     renderDaemonUnit("prometheus-node-exporter", 64, [
       `--web.listen-address=${address}:${PORTS.node}`,
       "--web.disable-exporter-metrics",
       "--collector.disable-defaults",
-      NODE_COLLECTORS.map((name) => `--collector.${name}`).join(" "),
+      collectors.map((name) => `--collector.${name}`).join(" "),
       "--collector.textfile.directory=/run/ha-cluster-metrics",
       // A request to a network file system can hang.
       "--collector.filesystem.fs-types-exclude=^(autofs|cifs|fuse|iso9660|nfs|rpc_pipefs|squashfs)",
-      "--collector.filesystem.mount-points-exclude=^/(dev|proc|run|sys)",
+      `--collector.filesystem.mount-points-exclude=^/(dev|proc|run|sys${guestMounts})`,
     ]),
     ...renderCollectorUnits("health", "1m"),
     ...renderCollectorUnits("slow", "10m"),

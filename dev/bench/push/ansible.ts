@@ -139,7 +139,7 @@ ${this.proxyJumpLine(machine)}
       ),
     });
     const children = Object.fromEntries(
-      (Object.keys(INVENTORY_GROUP_BY_ROLE) as BenchmarkServer["role"][]).map(
+      (Object.keys(INVENTORY_GROUP_BY_ROLE) as (keyof typeof INVENTORY_GROUP_BY_ROLE)[]).map(
         (role) => [INVENTORY_GROUP_BY_ROLE[role], group(role)] as const,
       ),
     );

@@ -16,14 +16,17 @@ import { failOnProblems, failUnlessPreview, logWarnings } from "../../report.ts"
 import { checkDepartingHosts, findRunningHosts, inspectNewHosts } from "./inspectHosts.ts";
 import { listDeployedHostLogins, listHostLogins } from "./listHostLogins.ts";
 import { type Deployed } from "../../../core/state/deployed.ts";
+import { checkGuestsFit, measureOverSsh } from "../../checks/hostCapacity.ts";
+import { checkServerData, listDataOverSsh } from "../../checks/serverData.ts";
 
 /** Does for dedicated hosts what checkChange.ts does for a cloud. A preview connects to no host. */
 export async function checkDedicatedChange(
-  { name, secrets, deployed }: LoadedStack,
+  stack: LoadedStack,
   plan: DedicatedHostsPlan,
   given: OperatorOverrides,
   options: RunOptions,
 ): Promise<{ change: Change; intent: OperatorOverrides; history: DeploymentHistoryCheck }> {
+  const { name, secrets, deployed } = stack;
   const lostServers = deployed.servers.filter(({ release }) => release === "skipped").map(({ id }) => id);
   const intent = { ...given, lostServers };
   const change = computeClusterChange(plan, deployed, intent);
@@ -40,6 +43,9 @@ export async function checkDedicatedChange(
   logWarnings([...reinstalled, ...warnUnusedHostKeys(plan)]);
   if (!options.isReadOnly && !options.isTargetedRun)
     await inspectHosts(plan, deployed, change, DerivedSecrets.of(secrets, plan));
+  // A released host keeps its data, and a deleted guest does not.
+  if (plan.hosts)
+    failOnProblems(await checkServerData(change, deployed, { ...options, ...intent }, listDataOverSsh(stack, options)));
 
   // Only a cloud keeps a record of the last run outside the state.
   const history = await checkRunHistory(
@@ -58,12 +64,14 @@ async function inspectHosts(
   change: Change,
   keys: DerivedSecrets,
 ): Promise<void> {
-  const [problems, running] = await Promise.all([
-    inspectNewHosts(plan, listHostLogins(plan, change, keys)),
+  const logins = listHostLogins(plan, change, keys);
+  const [problems, shortages, running] = await Promise.all([
+    inspectNewHosts(plan, logins),
+    checkGuestsFit(plan, change, measureOverSsh(logins)),
     findRunningHosts(
       listDeployedHostLogins(servers, keys),
       change.leaving.map(({ id }) => id),
     ),
   ]);
-  failOnProblems([...problems, ...checkDepartingHosts(change.leaving, running)]);
+  failOnProblems([...problems, ...shortages, ...checkDepartingHosts(change.leaving, running)]);
 }

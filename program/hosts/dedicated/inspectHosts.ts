@@ -73,7 +73,7 @@ export function checkPeerReleases(hosts: readonly Host[], releases: ReadonlyMap<
 }
 
 function arePeers({ node }: Host, other: Host): boolean {
-  const sharesData = node.role !== "load-balancer" && node.role !== "app-server";
+  const sharesData = !["load-balancer", "app-server", "host"].includes(node.role);
   return sharesData && configKeyForImage(node) === configKeyForImage(other.node);
 }
 

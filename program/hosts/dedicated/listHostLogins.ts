@@ -1,7 +1,7 @@
 import type { PoolConnection } from "../../../clients/ssh/sshPool.ts";
 import type { Change } from "../../../core/diff/change.ts";
 import { getInstalledHostKey } from "../../../core/hosts/diff/dedicatedHosts.ts";
-import { type DedicatedHostsPlan, listServers, type PlannedServer } from "../../../core/plan/plan.ts";
+import { type DedicatedHostsPlan, listMachines, type PlannedServer } from "../../../core/plan/plan.ts";
 import { jumpHostDatacenterOf } from "../../../core/plan/servers.ts";
 import type { DerivedSecrets } from "../../../core/secrets/derive.ts";
 import type { DeployedServer } from "../../../core/state/deployed.ts";
@@ -29,21 +29,23 @@ export function listHostLogins(plan: DedicatedHostsPlan, change: Change, keys: D
     const current = isUntouched ? undefined : pair?.current;
     const jump = plan.loadBalancers.find(({ datacenter }) => datacenter === jumpHostDatacenterOf(node))!;
     const connection = {
-      ...(node.role === "load-balancer"
-        ? { host: current?.sshAddress ?? node.external.ipv4 }
-        : { host: node.internal, proxy: describe(jump).connection }),
+      ...(node.role === "host"
+        ? { host: node.address }
+        : node.role === "load-balancer"
+          ? { host: current?.sshAddress ?? node.external.ipv4 }
+          : { host: node.internal, proxy: describe(jump).connection }),
       ...deriveCredentials(id, current?.user ?? formatSshUserAndKeyVersions(plan), keys),
       ...(isUntouched && { firstBootFingerprint: fingerprint }),
     };
     return { id, name, role, node, connection, isUntouched };
   };
-  return listServers(plan).map(describe);
+  return listMachines(plan).map(describe);
 }
 
 /** Lists the hosts that have received files, whether or not they are still in the plan. */
 export function listDeployedHostLogins(servers: readonly DeployedServer[], keys: DerivedSecrets): HostLogin[] {
   const claimed = servers.filter(({ user }) => user !== undefined);
-  const jump = claimed.find(({ sshAddress }) => sshAddress !== undefined);
+  const jump = claimed.find(({ role, sshAddress }) => role === "load-balancer" && sshAddress !== undefined);
   const connectTo = ({ id, user, sshAddress, addresses }: DeployedServer): PoolConnection => ({
     ...(sshAddress === undefined
       ? { host: addresses.internal![0]!, proxy: jump && connectTo(jump) }

@@ -9,6 +9,9 @@ import { getDatabaseEngine } from "../../../core/tiers/database/engines.ts";
 import type { DebianLimit } from "../../../core/tiers/debianLimit.ts";
 import { formatDiskArguments, STORAGE_DEBIAN_LIMIT } from "../../../core/tiers/storage/storage.ts";
 import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
+import { formatNetwork, networkContainsIp, networksOverlap, parseIp } from "../../../core/config/ip.ts";
+import { parseNetworkOrThrow } from "../../../core/plan/addresses.ts";
+import { COMPACT_DEBIAN_RELEASE } from "../../../core/tiers/compact/plan.ts";
 
 /** A check of a new or reinstalled host, which must pass before any host of the cluster is changed. */
 export interface NewHostCheck {
@@ -30,24 +33,36 @@ export const EMPTY_HOST_CHECK: NewHostCheck = {
   buildScript: () => readScript(join(import.meta.dirname, "../../../core/hosts/on-demand/empty-host.sh")),
   judge: (output, node, plan) => {
     const facts: HostFacts = (key) => output.match(new RegExp(`(?<=^${key} ).*`, "gm")) ?? [];
-    return [...checkSystem(facts, node, plan), ...checkNetwork(facts, node, plan), ...checkUnused(facts)].map(
-      ({ cause, hint }) => ({ path: configKeyForHostKey(node.id), cause: `${node.hostname} ${cause}`, hint }),
-    );
+    const network = node.role === "host" ? checkCompactNetwork(facts, node, plan) : checkNetwork(facts, node, plan);
+    return [...checkSystem(facts, node, plan), ...network, ...checkUnused(facts)].map(({ cause, hint }) => ({
+      path: configKeyForHostKey(node.id),
+      cause: `${node.hostname} ${cause}`,
+      hint,
+    }));
   },
 };
 
 function* checkSystem(facts: HostFacts, node: PlannedServer, plan: Plan): Generator<Finding> {
   const [[release], [hostname = ""], missing] = [facts("release"), facts("hostname"), facts("missing")];
-  const version = SUPPORTED_RELEASES.find((each) => release === `debian-${each}`);
+  const supported = node.role === "host" ? [COMPACT_DEBIAN_RELEASE] : SUPPORTED_RELEASES;
+  const version = supported.find((each) => release === `debian-${each}`);
   const limit = findDebianLimit(node, plan);
   if (version === undefined)
-    yield { cause: `runs ${release!}`, hint: `install Debian ${limit?.newest ?? SUPPORTED_RELEASES.join(" or ")}` };
+    yield { cause: `runs ${release!}`, hint: `install Debian ${limit?.newest ?? supported.join(" or ")}` };
   else if (limit && version > limit.newest)
     yield { cause: `runs Debian ${version}, where ${limit.reason}`, hint: `install Debian ${limit.newest}` };
   if (hostname !== node.hostname)
     yield {
       cause: `is called ${hostname}`,
       hint: `if it is the right machine, run \`hostnamectl set-hostname ${node.hostname}\` on it`,
+    };
+  if (facts("mirror").length > 0)
+    yield { cause: "has no Debian mirror in its apt sources", hint: "add one, and check it with `apt-get update`" };
+  // Only the package's installation creates the system tables.
+  if (facts("emptied").length > 0 && node.role === "database" && plan.database!.engine === "galera")
+    yield {
+      cause: "has MariaDB installed, but an empty /var/lib/mysql",
+      hint: "run `apt-get purge 'mariadb-*'` on it",
     };
   if (missing.length > 0)
     yield {
@@ -91,6 +106,24 @@ function* checkNetwork(facts: HostFacts, node: PlannedServer, plan: Plan): Gener
     yield {
       cause: gateways.length === 0 ? "has no default route" : `has a default route via ${formatNameList(gateways)}`,
       hint: `make ${gateway} its only gateway, or correct the stack file`,
+    };
+}
+
+/** A host of the compact layout keeps its network configuration, and its load balancer shares one of its interfaces. */
+function* checkCompactNetwork(facts: HostFacts, { datacenter }: PlannedServer, plan: Plan): Generator<Finding> {
+  const { internal, external, compact, loadBalancers } = plan;
+  const networks = facts("address").map((each) => parseNetworkOrThrow(each.split(" ")[1]!));
+  const overlap = networks.find((each) => networksOverlap(each, parseNetworkOrThrow(internal.cidr)));
+  if (overlap)
+    yield { cause: `uses ${formatNetwork(overlap)} itself`, hint: "give `internal.cidr` a range that no host uses" };
+  const gateway = parseIp(external.ipv4.gateway)!;
+  const hasInterface = compact!.interface
+    ? facts("interface").includes(compact!.interface)
+    : networks.some((each) => networkContainsIp(each, gateway));
+  if (!hasInterface && loadBalancers.some((each) => each.datacenter === datacenter))
+    yield {
+      cause: `has no interface ${compact!.interface ?? `with an address in the network of ${external.ipv4.gateway}`}`,
+      hint: "name the hosts' interface on the external network in `machines.compact.interface`",
     };
 }
 

@@ -112,7 +112,10 @@ function listExpectedNftablesSettings(node: PlannedServer, { source, firewall, a
           ...prefixEachSetting(node.externalInterface, flows["lb-external"].map(describeRule)),
           ...prefixEachSetting(node.internalInterface, flows["lb-internal"].map(describeRule)),
         ]
-      : prefixEachSetting("every interface", flows[firewallZoneOf(node)]!.flatMap(narrowToGroup).map(describeRule))),
+      : prefixEachSetting(
+          "every interface",
+          flows[node.role === "host" ? "host" : firewallZoneOf(node)]!.flatMap(narrowToGroup).map(describeRule),
+        )),
   ];
 }
 

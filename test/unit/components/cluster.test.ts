@@ -104,7 +104,12 @@ describe("resource graph of a dual-stack cluster", () => {
   test("the number of security group rules matches the number that the quota check assumes", () => {
     const { cloudFlows } = createPlan(specOf(dualStack())).firewall;
     const rules = resourcesOfType("openstack:networking/secGroupRule:SecGroupRule");
-    assert.equal(rules.length, Object.values(cloudFlows).flat().flatMap(listRuleSources).length);
+    assert.equal(
+      rules.length,
+      Object.values(cloudFlows)
+        .flat()
+        .flatMap((rule) => listRuleSources(rule!)).length,
+    );
     assert.equal(new Set(rules.map(({ name }) => name)).size, rules.length);
   });
 

@@ -63,9 +63,9 @@ is_networkd_in_use() { systemctl -q is-active systemd-networkd || systemctl -q i
 # Whether systemd-networkd is active or enabled although ha-cluster manages the network with ifupdown.
 has_competing_network_manager() { is_managed_file $INTERFACES && is_networkd_in_use; }
 
-# Prints the packages to install. Adopted hosts need none, because ha-cluster does not manage their network. A push of
+# Prints the packages to install. Adopted and compact hosts need none, because ha-cluster does not manage their network. A push of
 # secrets needs none, because it must also work while the package mirror is unreachable.
-boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_saved_original_files || echo ifupdown; }
+boot_network_packages() { [ "${BUNDLE-}" = secrets ] || [ "${ROLE-}" = host ] || has_saved_original_files || echo ifupdown; }
 
 # Refuses to replace working name servers with name servers that do not respond.
 validate_boot_name_servers() {

@@ -33,10 +33,14 @@ export function sharedMountSourceOf({ serversNamed }: AppServer, { storage, nfsE
 export function renderSharedFolderFiles(node: AppServer, source: SharedFolderSource): ConfigFile[] {
   const { storage, nfsExport } = source;
   if (!node.shared?.length || (!storage && nfsExport === undefined)) return [];
-  return [
-    file(SHARED_FOLDERS_FILE, node.shared.map((folder) => `${folder}\n`).join("")),
+  // A guest gets the mount from its host.
+  const units = [
     file(SHARED_MOUNT_UNIT_FILE, renderMountUnit(node, source)),
     file(`/etc/systemd/system/${UNIT_NAME}.timer`, RETRY_TIMER),
+  ];
+  return [
+    file(SHARED_FOLDERS_FILE, node.shared.map((folder) => `${folder}\n`).join("")),
+    ...(node.guest ? [] : units),
     ...(nfsExport === undefined ? [] : [file(NFS_EXPORT_FILE, `EXPORT=${nfsExport}\nFOLDER=${node.serversNamed}\n`)]),
   ];
 }

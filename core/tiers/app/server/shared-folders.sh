@@ -13,13 +13,20 @@ SHARED_UNIT=srv-app_shared # the name of the mount unit, and of the timer that r
 SHARED_ORIGINALS=/srv/app/before-sharing # the folders that symlinks replaced, as RELEASE/PATH with % for each / in PATH
 SHARED_MARK=.ha-cluster-shared # the symlink's name inside a folder that an image uses as a mount point
 
-shared_packages() { [ ! -e "$INCOMING/files$SHARED_FOLDERS_FILE" ] || printf '%s\n' nfs-common rsync; }
+shared_packages() { [ ! -e "$INCOMING/files$SHARED_FOLDERS_FILE" ] || { echo rsync && { is_mounted_by_host || echo nfs-common; }; }; }
 
 # Queries systemd, because any access to the mount point blocks while the NFS server is down.
-is_shared_mount_missing() { [ -e $SHARED_FOLDERS_FILE ] && ! systemctl -q is-active $SHARED_UNIT.mount; }
+is_shared_mount_missing() {
+    [ -e $SHARED_FOLDERS_FILE ] || return 1
+    if is_mounted_by_host; then [ "$(grep -c " $SHARED_MOUNT_POINT " /proc/mounts)" -lt 2 ]; else ! systemctl -q is-active $SHARED_UNIT.mount; fi
+}
+
+# In the compact layout, the mount point is a folder of the host, which mounts the export on top of it.
+is_mounted_by_host() { [ -e /etc/ha-cluster-guest ]; }
 
 shared_mount_storage() {
     [ -e $SHARED_FOLDERS_FILE ] || return 0
+    ! is_mounted_by_host || return 0
     [ -n "$ROLLING_BACK" ] || prepare_group_folder
     keep_running_at_boot $SHARED_UNIT.mount
     update_running_unit $SHARED_UNIT.timer
@@ -29,25 +36,16 @@ shared_mount_storage() {
 $(recent_logs $SHARED_UNIT.mount)"
 }
 
-# Creates the group's folder on the operator's export, and tests that the application can write there. The temporary
-# mount is in a private namespace, so it ends with the command.
 prepare_group_folder() {
-    local share folder errors
     [ -e $SHARED_EXPORT_FILE ] && is_shared_mount_missing || return 0
-    share=$(setting $SHARED_EXPORT_FILE EXPORT) folder=$(setting $SHARED_EXPORT_FILE FOLDER)
-    # shellcheck disable=SC2016 # expanded by the inner shells
-    errors=$(timeout -s KILL 60 unshare --mount sh -ec 'mount -t nfs4 -o soft,retry=0,nosuid,nodev "$1" /mnt
-        setpriv --reuid=www-data --regid=www-data --clear-groups sh -ec "$3" sh "/mnt/$2"' \
-        sh "$share" "$folder" 'mkdir -p -m 0755 "$1"; rm "$(mktemp -p "$1")"' 2>&1 9>&-) ||
-        fail "storage.nfs: cannot write to $folder in $share: ${errors:-no response within 60 s}
-The server must offer NFS version 4 to this cluster's addresses, and let user ID 33 write there. See docs/storage.md."
+    "$HERE/create-export-folder.sh" "$(setting $SHARED_EXPORT_FILE EXPORT)" "$(setting $SHARED_EXPORT_FILE FOLDER)"
 }
 
 try_shared_mount() { systemctl start $SHARED_UNIT.mount 2>/dev/null || { sleep 2 && return 1; }; }
 
 # Unmounts the storage if this push removed the last shared folder.
 shared_unmount_unused_storage() {
-    [ ! -e $SHARED_FOLDERS_FILE ] && file_changed $SHARED_FOLDERS_FILE || return 0
+    [ ! -e $SHARED_FOLDERS_FILE ] && file_changed $SHARED_FOLDERS_FILE && ! is_mounted_by_host || return 0
     update_running_unit $SHARED_UNIT.timer
     umount --lazy --no-canonicalize --internal-only $SHARED_MOUNT_POINT 2>/dev/null || :
     update_running_unit $SHARED_UNIT.mount
@@ -56,7 +54,7 @@ shared_unmount_unused_storage() {
 
 shared_unapplied_files() {
     is_managed_file $SHARED_FOLDERS_FILE || return 0
-    is_unit_running_and_enabled $SHARED_UNIT.mount && is_unit_running_and_enabled $SHARED_UNIT.timer &&
+    { is_mounted_by_host || { is_unit_running_and_enabled $SHARED_UNIT.mount && is_unit_running_and_enabled $SHARED_UNIT.timer; }; } &&
         [ -z "$(list_shared_link_changes "$CURRENT_LINK")" ] || echo /etc/systemd/system/$SHARED_UNIT.mount
 }
 

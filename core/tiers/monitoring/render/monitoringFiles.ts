@@ -26,7 +26,7 @@ export function renderMonitoringFiles(plan: Plan, node: PlannedServer): ConfigFi
     file(`${MONITORING_DIR}/settings`, `ROLE=${node.role}\n${appSettings}`),
     // Pending security updates are read from apt's lists.
     file("/etc/apt/apt.conf.d/52ha-cluster-monitoring", 'APT::Periodic::Update-Package-Lists "1";\n'),
-    ...renderExporterUnits(node.internal),
+    ...renderExporterUnits(node),
     ...(node.role === "load-balancer" && plan.monitoring.receivers ? renderAlertingFiles(plan, node) : []),
   ];
 }

@@ -27,7 +27,7 @@ const UP_TO_DATE: ServerUpdateStatus = {
 const UPDATE = { name: "libssl3", from: "1", to: "2", security: true };
 const TIMEOUTS: PatchTimeouts = {
   ...{ afterConnectionLoss: 0, reboot: 0, clusterHealthy: 0 },
-  serverHealthyByRole: { "load-balancer": 0, database: 0, witness: 1, store: 1, storage: 0, "app-server": 0 },
+  serverHealthyByRole: { "load-balancer": 0, database: 0, witness: 1, store: 1, storage: 0, "app-server": 0, host: 0 },
 };
 
 function createPatchTargets(datacenters: number): PatchTarget[] {

@@ -22,7 +22,7 @@ const PLANNER_BUGS: Record<string, (balancer: PlannedLoadBalancer, plan: Plan) =
   "retries that end too early": ({ haproxy }) => (haproxy.timers.retries = 1),
   "a client timeout that interrupts queries": ({ haproxy }) => delete haproxy.frontends.at(-1)!.clientTimeout,
   "a blocked service port": (_, { firewall }) => firewall.flows["lb-external"].pop(),
-  "a database that is open to everybody": (_, { firewall }) => (firewall.cloudFlows.database[1]!.from = []),
+  "a database that is open to everybody": (_, { firewall }) => (firewall.cloudFlows.database![1]!.from = []),
   "two bootstrap nodes": (_, { databases }) => databases.forEach((node) => (node.isBootstrapNode = true)),
 };
 

@@ -16,11 +16,11 @@ import {
   createScriptManifest,
   listSoftwareWithScripts,
 } from "../../../../../core/push/render/scripts.ts";
-import { dualStack, specOf, WITH_WITNESS } from "../../../../support/specs.ts";
+import { COMPACT_KEYS, dualStack, specOf, WITH_WITNESS } from "../../../../support/specs.ts";
 
 const NODE_FILES = readNodeFiles();
 const ROLE_TIER_PAIRS = ROLES.flatMap((role): [Role, string?][] =>
-  role === "load-balancer" || role === "storage"
+  role === "load-balancer" || role === "storage" || role === "host"
     ? [[role]]
     : listSoftwareWithScripts(NODE_FILES, role).map((tier) => [role, tier]),
 );
@@ -30,6 +30,7 @@ function bundleOf(role: Role, tier = ""): string {
   const database = { database: { engine: tier } };
   const keys = {
     "load-balancer": { stores: { redis: {} } },
+    host: { ...COMPACT_KEYS },
     database,
     witness: { ...WITH_WITNESS, ...database },
     store: { stores: { [tier]: role === "store" && minimalStoreConfig(tier) } },
