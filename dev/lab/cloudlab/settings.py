@@ -47,7 +47,7 @@ RELEASES = {IMAGE: "bookworm", "debian-13": "trixie", BARE_IMAGE: "trixie"}
 LAYERS = ("debian-12-next",)  # laid over the first: layers/NAME
 IMAGES = (*RELEASES, *LAYERS)
 # name, vCPUs, RAM in MiB, disk in GiB
-FLAVORS = (("m1.tiny", 1, 512, 1), ("m1.small", 1, 2048, 10), ("m1.medium", 2, 4096, 20), ("m1.large", 4, 8192, 40))
+FLAVORS = (("m1.tiny", 1, 512, 1), ("m1.small", 1, 2048, 10), ("m1.medium", 2, 4096, 20), ("m1.large", 4, 8192, 60))
 QEMU_FLAVOR = "qemu.small"  # Servers with this flavor run under QEMU instead of systemd-nspawn.
 DISKLESS_QEMU_FLAVOR = "qemu.diskless"
 STOCK_IMAGE = "debian-13-genericcloud"  # The only image for boot volumes. `lab.sh image` builds it.

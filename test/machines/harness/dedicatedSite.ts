@@ -37,6 +37,8 @@ export class DedicatedSite {
   readonly stackFile = join(this.project, `Pulumi.${STACK}.yaml`);
   /** The files that every new host gets besides those for cloud-init. */
   readonly extraFiles: Record<string, string> = {};
+  /** Gives each new host a sparse disk of its own, such as `100G`. */
+  diskSize?: string;
   private readonly outside = this.site.addNamespace("outside", ["external"]);
   private readonly hosts = new Map<string, Machine>();
   private readonly services: ChildProcess[] = [];
@@ -53,12 +55,12 @@ export class DedicatedSite {
   }
 
   /** Runs `init --dedicated`. Unless the package is installed in {@link project}, the commands come from this checkout. */
-  async init(): Promise<void> {
+  async init(...options: string[]): Promise<void> {
     const state = join(this.site.directory, "state");
     for (const folder of [state, this.project]) mkdirSync(folder, { recursive: true });
     const environment = { HA_CLUSTER_SSH_TIMEOUT: "30" };
     this.env = await buildPulumiEnvironment({ state, passphrase: LAB_PASSPHRASE, environment });
-    await assertSuccess(this.runAsOperator([this.cliPath, "init", "--dedicated", "--stack", STACK]));
+    await assertSuccess(this.runAsOperator([this.cliPath, "init", "--dedicated", "--stack", STACK, ...options]));
   }
 
   /** Sets keys of the stack file by path, such as `vips.www.ipv6`. Undefined removes a key. */
@@ -86,13 +88,14 @@ export class DedicatedSite {
         const read = (kind: string) =>
           readFileSync(join(this.project, "hosts", `${host.hostname}-${kind}.yaml`), "utf8");
         const machine = this.hosts.get(host.id) ?? this.createHost(host);
-        await machine.install(this.image, {
+        const files = {
           ...this.extraFiles,
           "/etc/cloud/cloud.cfg.d/99_nocloud.cfg": "datasource_list: [NoCloud, None]\n",
           "/var/lib/cloud/seed/nocloud/user-data": read("user"),
           "/var/lib/cloud/seed/nocloud/meta-data": read("meta"),
           "/var/lib/cloud/seed/nocloud/network-config": read("network"),
-        });
+        };
+        await machine.install(this.image, files, this.diskSize);
         // A host with a database is refused, and the image's preinstalled packages have created empty ones.
         await machine.output("rm -rf /var/lib/mysql/* /var/lib/postgresql/*/main/*");
       });

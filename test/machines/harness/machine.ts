@@ -38,6 +38,9 @@ write_set_cache = 128
 
 const OWN_DISK = "disk";
 
+/** How systemd-nspawn ends when its machine reboots. */
+const REBOOT_EXIT_CODE = 133;
+
 /** A Debian container that runs its own systemd under systemd-nspawn, in a network namespace. */
 export class Machine {
   private process?: ChildProcess;
@@ -83,12 +86,14 @@ export class Machine {
   }
 
   /** Boots an image as a hypervisor would, with nothing added but `files`. Wipes the disk of an earlier installation. */
-  async install(image: string, files: Record<string, string>): Promise<void> {
+  async install(image: string, files: Record<string, string>, diskSize?: string): Promise<void> {
     if (existsSync(this.root)) {
       this.powerOff();
       runSyncOrThrow("umount", "--lazy", this.root);
+      runIgnoringFailure("umount", "--lazy", join(this.directory, OWN_DISK));
       rmSync(this.directory, { recursive: true });
     }
+    if (diskSize) this.createOwnDisk(diskSize);
     this.mountDisk(image);
     for (const [path, text] of Object.entries(files)) this.write(path, text);
     this.start();
@@ -96,10 +101,10 @@ export class Machine {
   }
 
   /** Gives the machine a file system of its own, which {@link hangDisk} needs. Use only before boot. */
-  createOwnDisk(): void {
+  createOwnDisk(size = "20G"): void {
     const [disk, image] = [join(this.directory, OWN_DISK), join(this.directory, "disk.img")];
     mkdirSync(disk, { recursive: true });
-    runSyncOrThrow("mkfs.ext4", "-q", "-O", "^has_journal", "-T", "largefile", image, "20G");
+    runSyncOrThrow("mkfs.ext4", "-q", "-O", "^has_journal", "-T", "largefile", image, size);
     runSyncOrThrow("mount", "-o", "loop,noinit_itable", image, disk);
   }
 
@@ -163,6 +168,11 @@ export class Machine {
     );
     writeFileSync(join(this.directory, "pid"), `${this.process.pid}`);
     this.process.unref();
+    this.process.once("exit", (code) => {
+      if (code !== REBOOT_EXIT_CODE) return;
+      this.powerOff();
+      void this.powerOn();
+    });
   }
 
   private async waitForTarget(target: string, seconds = 30): Promise<void> {
@@ -196,7 +206,7 @@ export class Machine {
     this.kill();
     // The namespace outlives the machine, so reset its network state as a reboot would.
     for (const leg of this.interfaces) runSyncOrThrow("ip", "-n", this.namespace, "addr", "flush", "dev", leg);
-    runIgnoringFailure("ip", "-n", this.namespace, "link", "del", "ha-relay");
+    for (const link of ["ha-relay", "ha-br", "ha-vx"]) runIgnoringFailure("ip", "-n", this.namespace, "link", "del", link);
     for (const family of ["-4", "-6"]) {
       for (const table of ["6801", "6802", "6811"]) {
         runIgnoringFailure("ip", family, "-n", this.namespace, "rule", "del", "pref", table);

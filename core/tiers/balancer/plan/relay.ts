@@ -19,6 +19,8 @@ export interface ConnectionRelay {
   peers: RelayEndpoint[];
   externalInterface: string;
   internalInterface: string;
+  /** The kernel lets no unprivileged container rewrite a packet, so a guest cannot mark its packets with a TTL. */
+  isGuest?: true;
   /** The VIP addresses and ports that haproxy listens on, by address family. */
   services: Record<"ipv4" | "ipv6", Bind[]>;
 }
@@ -50,6 +52,7 @@ export function planConnectionRelay(
       .sort((a, b) => (a.mac < b.mac ? -1 : 1)),
     externalInterface: node.externalInterface,
     internalInterface: node.internalInterface,
+    ...(node.guest && { isGuest: true }),
     services: {
       ipv4: binds.filter(({ address }) => family(address) === "ipv4"),
       ipv6: binds.filter(({ address }) => family(address) === "ipv6"),

@@ -15,6 +15,10 @@ const PACKET_MARKS = { deliver: "0x68610001", relay: "0x68610002", answer: "0x68
 /** How long a load balancer counts as draining after its last announcement. It sends five announcements per second. */
 const DRAIN_ANNOUNCEMENT_TTL_SECONDS = 3;
 
+const SET_TTL_RULES = `        oifname "${RELAY_VXLAN_DEVICE}" ip ttl set 255
+        oifname "${RELAY_VXLAN_DEVICE}" ip6 hoplimit set 255
+`;
+
 /** Renders the files for the VXLAN tunnel that forwards open connections to a draining load balancer. */
 export function renderConnectionRelayFiles(relay: ConnectionRelay): ConfigFile[] {
   return [
@@ -71,8 +75,8 @@ ${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderGot
     chain service {
         # Replies take the path of the client's last packet, because cloud port security drops replies to packets that it
         # has not seen. A TTL of 255 marks a peer that forwards replies; peers with an older configuration do not.
-        iifname "${RELAY_VXLAN_DEVICE}" ip ttl 255 ${markByPeer}
-        iifname "${RELAY_VXLAN_DEVICE}" ip6 hoplimit 255 ${markByPeer}
+        iifname "${RELAY_VXLAN_DEVICE}" ${relay.isGuest ? "meta nfproto ipv4" : "ip ttl 255"} ${markByPeer}
+        iifname "${RELAY_VXLAN_DEVICE}" ${relay.isGuest ? "meta nfproto ipv6" : "ip6 hoplimit 255"} ${markByPeer}
         iifname != "${RELAY_VXLAN_DEVICE}" ct mark set 0
         # Accept relayed packets only for local connections, and never relay a packet twice.
         iifname "${RELAY_VXLAN_DEVICE}" ct state established,related meta mark set ${PACKET_MARKS.deliver} accept
@@ -97,9 +101,7 @@ ${renderPacketTooBigRule("ip", "icmp type destination-unreachable", ipv4)}${rend
         type filter hook postrouting priority mangle; policy accept;
         # Clear the mark, or the encapsulated packet would be routed into the tunnel again.
         oifname "${RELAY_VXLAN_DEVICE}" meta mark set 0
-        oifname "${RELAY_VXLAN_DEVICE}" ip ttl set 255
-        oifname "${RELAY_VXLAN_DEVICE}" ip6 hoplimit set 255
-    }
+${relay.isGuest ? "" : SET_TTL_RULES}    }
 }
 ${renderPacketDuplicationTable(
   "ip",

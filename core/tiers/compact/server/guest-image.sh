@@ -39,9 +39,9 @@ mmdebstrap --variant=minbase --include=$PACKAGES --setup-hook="cp -a $work/files
     --essential-hook='echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/unsafe"' \
     --customize-hook='rm "$1/etc/dpkg/dpkg.cfg.d/unsafe" "$1"/etc/ssh/ssh_host_*' \
     --customize-hook='systemctl -q --root "$1" disable ssh nftables' \
-    --customize-hook='systemctl -q --root "$1" mask sshd-keygen.service sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount' \
+    --customize-hook='systemctl -q --root "$1" mask sshd-keygen.service systemd-modules-load.service sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount' \
     '' "$work/root.tar" </dev/null >"$work/log" 2>&1 ||
-    fail "$(tail -n 12 "$work/log" | sed 's/^/    /')
+    fail "$(tail -n 12 "$work/log" | cut -c 1-200 | sed 's/^/    /')
 Cannot build the servers' image on $(uname -n). Make apt-get update work there, with a Debian mirror, then run pulumi up again."
 printf 'architecture: %s\ncreation_date: %s\n' "$(uname -m)" "$(date +%s)" >"$work/metadata.yaml"
 tar -C "$work" -cf "$work/metadata.tar" metadata.yaml

@@ -25,7 +25,7 @@ delete_guest() {
     ! incus storage show "$ID" >/dev/null 2>&1 || incus storage delete "$ID"
     [ ! -e "$GUEST_SETTINGS/$ID.export" ] || systemctl -q disable --now "ha-cluster-export@$ID"
     ! mountpoint -q "$DISK" || umount "$DISK"
-    rm -f "$DISK.img" "$GUEST_SETTINGS/$ID.nft" "$GUEST_SETTINGS/$ID.export"
+    rm -f "$DISK.img" "$GUEST_SETTINGS/$ID".*
     rmdir "$DISK" "$DISK.shared" 2>/dev/null || :
     load_filter
 }
@@ -59,8 +59,8 @@ create_guest() {
     incus storage create "$ID" dir source="$DISK/pool"
     incus create ha-cluster "$ID" --no-profiles --storage "$ID" -c user.role="$ROLE" -c boot.autostart=true \
         -c security.idmap.isolated=true -c security.nesting=true -c security.guestapi=false \
-        -c limits.processes=8192 -c limits.memory.swap=false -c limits.memory="${MEMORY_MIB}MiB"
-    incus config device add "$ID" internal nic nictype=bridged parent=ha-br name="$INTERFACE" host_name="$port" hwaddr="$mac" mtu="$GUEST_MTU"
+        -c limits.processes=8192 -c limits.memory.swap=false -c limits.memory="${MEMORY_MIB}MiB" \
+        --network ha-br -d "eth0,name=$INTERFACE" -d "eth0,host_name=$port" -d "eth0,hwaddr=$mac" -d "eth0,mtu=$GUEST_MTU"
     [ "$ROLE" != load-balancer ] || add_external_interface
     if [ "$ROLE" = app-server ]; then
         mkdir -p "$DISK.shared"
@@ -73,10 +73,9 @@ create_guest() {
 
 # ext4 keeps 5% for root, so that a guest with a full disk can still be repaired. Its root has another ID on the host.
 reserve_space_for_root() {
-    local uid
-    uid=$(incus config get "$ID" volatile.idmap.base)
-    tune2fs -u "$uid" "$(findmnt -no SOURCE --mountpoint "$DISK")" >/dev/null
-    mount -o "remount,resuid=$uid" "$DISK"
+    incus config get "$ID" volatile.idmap.base >"$GUEST_SETTINGS/$ID.uid"
+    sync "$GUEST_SETTINGS/$ID.uid"
+    mount -o "remount,resuid=$(cat "$GUEST_SETTINGS/$ID.uid")" "$DISK"
 }
 
 # In a cloud, the guest takes over a Neutron port of the host. On a dedicated host, it shares an interface.
@@ -137,6 +136,7 @@ apply_guest() {
     ! has_scripts || return 0
     wait_for 120 has_booted || fail "$ID did not boot. For the cause, run on $(uname -n): incus console --show-log $ID"
     run_in_guest "$ID" sh -s
+    incus exec -T "$ID" -- systemctl -q is-active ssh || fail "The SSH server of $ID did not start."
 }
 
 mkdir -p "$GUEST_SETTINGS"
