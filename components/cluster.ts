@@ -143,8 +143,14 @@ export class Cluster extends pulumi.ComponentResource {
       if (finishTransition) finished = [finishTransition(partialOrder ? [] : finished)];
 
     const keyRemovals: pulumi.Resource[] = [];
-    const everything = [...machines.shared, ...allServers, ...checkElectionPorts(apps, finished)];
+    const everything: pulumi.Input<pulumi.Resource>[] = [
+      ...machines.shared,
+      ...allServers,
+      ...checkElectionPorts(apps, finished),
+    ];
     if (machines instanceof OwnedMachines) {
+      // Pulumi would replace a dependency on a component with those on its children, and a record has none.
+      everything.push(...machines.records.map(({ urn }) => urn.apply((each) => new pulumi.DependencyResource(each))));
       const revoked = revokeOldPasswords(context, machines, balancers, parent, [...databases, ...stores, ...apps]);
       // Revoking a password may restart a database, so the accounts are locked afterwards.
       everything.push(
@@ -217,7 +223,7 @@ interface ProtectionArgs {
   mayDestroy: boolean;
   /** Blocks `pulumi destroy` regardless of `mayDestroy`. */
   isProtected: boolean;
-  everything: pulumi.Resource[];
+  everything: pulumi.Input<pulumi.Resource>[];
   rollout: number;
 }
 

@@ -34,6 +34,7 @@ import type { RunOptions } from "./options.ts";
 import type { ChangeReadyToDeploy } from "./prepareCloud.ts";
 import { failOnProblems } from "./report.ts";
 import { compactRolloutRecord, type RolloutRecord } from "../core/state/rolloutRecord.ts";
+import { guardGuests } from "./guardGuests.ts";
 
 /** The stack outputs. */
 export interface ClusterOutputs extends ClusterSummary {
@@ -88,6 +89,7 @@ export function declareCluster(
       const lost = listServers(plan).filter(({ id }) => kind === "server" && id === server);
       failOnProblems(await checkFlavorsExist(lost));
     }),
+    guardGuests(change),
     keepRetiredFlavors(change, begun.number, options.openCloudSession),
   ];
   const args: ClusterArgs = {

@@ -58,6 +58,10 @@ export const RELEASE_AREAS: Record<string, Area> = {
       "machines/existing-hosts": 3,
     },
   },
+  compact: {
+    guards: "the compact layout on dedicated hosts and in an ordinary account: isolation, `patch` and a lost host",
+    minutes: { "machines/compact": 22, "cloud/compact/ordinary-account": 12 },
+  },
   machines: {
     guards: "the server scripts of every tier: guards against data loss, rollbacks, quorum and access rules",
     minutes: {
@@ -156,6 +160,10 @@ export const LONG_AREAS: Record<string, Area> = {
       "cloud/storage-faults/partitions": 22,
       "cloud/storage-faults/volumes": 20,
     },
+  },
+  "own-kernel": {
+    guards: "compact hosts with Debian's own kernel, AppArmor and NFS, on emulated servers",
+    minutes: { "cloud/compact/own-kernel": 40 },
   },
   "stock-image": {
     guards: "Debian's own cloud image and boot volumes, on emulated servers",

@@ -33,6 +33,7 @@ export interface CompactMachinesArgs {
 /** Servers that run as Incus containers, on one host per datacenter. */
 export class CompactMachines extends OwnedMachines {
   readonly shared: pulumi.Resource[];
+  override readonly records: pulumi.Resource[];
   /** By datacenter. The cluster declares them before any guest. */
   readonly hosts = new Map<string, Host>();
   private readonly args: CompactMachinesArgs;
@@ -41,6 +42,7 @@ export class CompactMachines extends OwnedMachines {
     super(args.plan, args.secrets);
     this.args = args;
     this.shared = args.source.shared;
+    this.records = args.source.records;
   }
 
   get knownHosts(): OwnedMachines["knownHosts"] {
@@ -99,7 +101,7 @@ export class CompactMachines extends OwnedMachines {
       host,
       { parent, dependsOn: [...ready, ...before(ssh)], deletedWith: host.instance },
     );
-    new pulumi.ComponentResource(GUEST_TYPE, node.id, record, { parent, dependsOn: guest });
+    this.records.push(new pulumi.ComponentResource(GUEST_TYPE, node.id, record, { parent, dependsOn: guest }));
     return { id, ssh, prerequisites: [guest] };
   }
 }

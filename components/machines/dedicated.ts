@@ -17,9 +17,13 @@ import { OwnedMachines } from "./owned.ts";
 import type { HostServer } from "../../core/plan/servers.ts";
 
 /** Records what the name and the subnet of an internal Neutron network would tell the next run. */
-export function recordCluster(name: string, { customer, clusterName, internal }: Plan, parent: pulumi.Resource): void {
+export function recordCluster(
+  name: string,
+  { customer, clusterName, internal }: Plan,
+  parent: pulumi.Resource,
+): pulumi.Resource {
   const record: DedicatedClusterRecord = { customer, clusterName, internalCidr: internal.builtAs };
-  new pulumi.ComponentResource(DEDICATED_CLUSTER_TYPE, `${name}-hosts`, record, { parent });
+  return new pulumi.ComponentResource(DEDICATED_CLUSTER_TYPE, `${name}-hosts`, record, { parent });
 }
 
 /** Empty hosts that the operator installed. Components record what a cloud's resources would tell the next run. */
@@ -42,7 +46,7 @@ export class DedicatedMachines extends OwnedMachines {
     super(plan, secrets);
     this.change = change;
     this.inPart = inPart;
-    recordCluster(name, plan, parent);
+    this.records.push(recordCluster(name, plan, parent));
   }
 
   host(node: HostServer, before: BeforeServerStopHook, parent: pulumi.Resource): Machine {
@@ -87,7 +91,7 @@ export class DedicatedMachines extends OwnedMachines {
           ? { external: [node.address] }
           : { ...(external && { external }), internal: [node.internal] },
     };
-    new pulumi.ComponentResource(DEDICATED_HOST_TYPE, node.id, record, { parent });
+    this.records.push(new pulumi.ComponentResource(DEDICATED_HOST_TYPE, node.id, record, { parent }));
     return {
       id: record.fingerprint,
       ssh,

@@ -51,7 +51,7 @@ export class OpenStackMachines extends OwnedMachines {
     const after = this.networks.reserved;
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
     this.serverGroups = declareServerGroups(plan, { parent, dependsOn: addressed.apply(() => after) });
-    if (plan.hosts) recordCluster(name, plan, parent);
+    if (plan.hosts) this.records.push(recordCluster(name, plan, parent));
     this.shared = [this.networks, this.securityGroups, ...(front ? [front] : [])];
   }
 

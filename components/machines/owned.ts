@@ -11,6 +11,8 @@ export abstract class OwnedMachines implements MachineSource {
   readonly clientKey: pulumi.Output<string>;
   abstract readonly knownHosts: MachineSource["knownHosts"];
   abstract readonly shared: pulumi.Resource[];
+  /** The components without children whose inputs the next run reads. */
+  readonly records: pulumi.Resource[] = [];
   protected readonly plan: Plan;
   protected readonly secrets: DerivedSecrets;
 

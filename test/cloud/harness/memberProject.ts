@@ -97,9 +97,9 @@ export class MemberProject {
     return existsSync(join(this.folder, "node_modules/ha-cluster"));
   }
 
-  async generateStackFile(): Promise<void> {
+  async generateStackFile(...options: string[]): Promise<void> {
     const addresses = [`--ssh-from=${HOST_ADDRESS}`, `--nameservers=${HOST_ADDRESS}`];
-    await this.runCli("init", "--cloud=lab-member", "--private-range=198.51.100.0/24", ...addresses);
+    await this.runCli("init", "--cloud=lab-member", "--private-range=198.51.100.0/24", ...addresses, ...options);
   }
 
   /** Removes every resource from the Pulumi state, but not from the cloud. */

@@ -25,6 +25,14 @@ async function inGuest(id: string, script: string): Promise<string> {
 }
 const readStatus = async () => JSON.parse((await site.tryCli("status", "--json")).stdout) as ClusterStatus;
 
+/** Returns what all guests have logged around a time. */
+async function readJournals(time: number): Promise<string> {
+  const period = `--since @${Math.floor(time / 1000) - 4} --until @${Math.floor(time / 1000) + 14}`;
+  const script = `for id in $(incus list -f csv -c n); do incus exec $id -- journalctl -q -o short-precise ${period}; done`;
+  const journals = await Promise.all(DATACENTERS.map(async (each) => (await hostOf(each).run(script)).stdout));
+  return journals.join("").split("\n").sort().join("\n");
+}
+
 async function assertVerified(): Promise<void> {
   await until(
     "`verify` to pass",
@@ -74,7 +82,7 @@ test("IPv6 is added with no failed request", async (t) => {
 
 test("a site that does not fit is refused, and one that fits needs no machine", async (t) => {
   site.configure({
-    "appServers.blog": { runtime: "python", guest: { memory: 512, disk: 500 } },
+    "appServers.blog": { runtime: "python", database: "blog", guest: { memory: 512, disk: 500 } },
     "services.blog": { http: 80, servers: "blog", hosts: ["blog.example.com"] },
   });
   assert.match((await site.tryUp()).text, /has room for[^]*appServers\.blog\.guest/);
@@ -127,7 +135,8 @@ test("a guest cannot send from a database server's addresses", async () => {
 test("what guests send in plain text is encrypted between the hosts", async () => {
   const marker = "a-value-in-plain-text";
   const setValue = withAppVariables(
-    `for n in 1 2 3; do sleep 1; REDISCLI_AUTH=$REDIS_PASSWORD redis-cli -h $REDIS_HOST -p $REDIS_PORT SET k ${marker}; done`,
+    `exec 3<>/dev/tcp/$REDIS_HOST/$REDIS_PORT; echo "AUTH $REDIS_PASSWORD" >&3
+    for n in 1 2 3; do sleep 1; echo "SET key ${marker}" >&3; done`,
   );
   const capture = (device: string) =>
     site.host("host-dc1").run(`sleep 6 | python3 -c '${CAPTURE}' ${device} ${marker}`);
@@ -154,14 +163,20 @@ test("a removed site leaves nothing on the hosts", async () => {
 });
 
 test("`patch` reboots all hosts, and only the writer's switch fails requests", async (t) => {
-  const readStarts = () => Promise.all(DATACENTERS.map((each) => hostOf(each).output("systemctl show -P InvocationID incus")));
+  const readStarts = () =>
+    Promise.all(DATACENTERS.map((each) => hostOf(each).output("systemctl show -P InvocationID incus")));
   const earlier = await readStarts();
   const traffic = site.startTraffic();
   const hosts = DATACENTERS.map((each) => `host-${each}`);
   await site.cli("patch", "--reboot", "always", "--yes", "--only", ...hosts).finally(() => traffic.stop());
   assert.equal(new Set([...earlier, ...(await readStarts())]).size, 6);
   t.diagnostic(`${traffic.attempts.length} requests`);
-  assert.deepEqual(groupFailures(traffic.attempts), []);
+  const failures = groupFailures(traffic.attempts);
+  assert.deepEqual(
+    failures,
+    [],
+    failures[0] && `${JSON.stringify(failures)}\n${await readJournals(failures[0].first)}`,
+  );
   await assertVerified();
 });
 
@@ -201,8 +216,14 @@ test("`replace` recreates one guest", async (t) => {
   await inGuest("app-dc2-1", "test ! -e /var/tmp/old; systemctl is-active app");
 });
 
-test("`destroy` deletes no data without `mayDestroy`", async () => {
+test("Pulumi deletes no data without `mayDestroy`", async () => {
+  await assert.rejects(
+    site.pulumi("up", "--yes", "--skip-preview", "--replace", "**::db-dc2-guest"),
+    /was not deleted/,
+  );
+  await inGuest("db-dc2", "systemctl is-active mariadb");
   await assert.rejects(site.pulumi("destroy", "--yes", "--skip-preview"), /protect/);
+  await site.pulumi("preview", "--expect-no-changes");
   assert.equal(await site.request("/rows/first"), 200);
   site.configure({ mayDestroy: "acme" });
   await site.up();

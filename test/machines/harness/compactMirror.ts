@@ -34,7 +34,10 @@ END
 printf '#!/bin/sh\nsystemctl enable --now host-in-container\n' >support/DEBIAN/postinst
 chmod 755 support/DEBIAN/postinst
 dpkg-deb -b support host-in-container.deb
-rm -r support`;
+dpkg-deb -R incus-base_*.deb incus
+sed -i 's/^Depends: /&host-in-container, /' incus/DEBIAN/control
+dpkg-deb -Znone -b incus incus-base_*.deb
+rm -r support incus`;
 
 /** Returns an apt repository with all that a host installs, and all that it needs to build its guests from nothing. */
 export async function buildCompactMirror(): Promise<string> {
@@ -55,6 +58,6 @@ export async function buildCompactMirror(): Promise<string> {
     for file in apt/archives/*.deb; do mv "$file" "$(basename "$file" | tr % _)"; done
     rm -r apt
     ${BUILD_CONTAINER_SUPPORT}
-    dpkg-scanpackages . | sed '/^Package: incus-base$/,/^$/ s/^Depends: /&host-in-container, /' >Packages`,
+    dpkg-scanpackages . >Packages`,
   );
 }

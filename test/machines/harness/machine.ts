@@ -41,6 +41,11 @@ const OWN_DISK = "disk";
 /** How systemd-nspawn ends when its machine reboots. */
 const REBOOT_EXIT_CODE = 133;
 
+/** A killed guest's network namespace lingers while it has sockets, and would keep its interfaces and addresses. */
+const UNPLUG_GUESTS = `[ ! -d /sys/class/net/ha-br ] || for pid in $(pgrep -d , -f '^.lxc monitor' | xargs -r pgrep -P); do
+  for link in eth0 eth1; do nsenter -n -t $pid ip link del $link; done
+done`;
+
 /** A Debian container that runs its own systemd under systemd-nspawn, in a network namespace. */
 export class Machine {
   private process?: ChildProcess;
@@ -203,10 +208,12 @@ export class Machine {
   powerOff(): void {
     // Take the links down first, or the kernel would send FIN or RST for the killed processes' connections.
     for (const leg of this.interfaces) runSyncOrThrow("ip", "-n", this.namespace, "link", "set", leg, "down");
+    if (this.name.startsWith("host-")) runIgnoringFailure(...this.nsenterCommand(), "sh", "-c", UNPLUG_GUESTS);
     this.kill();
     // The namespace outlives the machine, so reset its network state as a reboot would.
     for (const leg of this.interfaces) runSyncOrThrow("ip", "-n", this.namespace, "addr", "flush", "dev", leg);
-    for (const link of ["ha-relay", "ha-br", "ha-vx"]) runIgnoringFailure("ip", "-n", this.namespace, "link", "del", link);
+    for (const link of ["ha-relay", "ha-br", "ha-vx"])
+      runIgnoringFailure("ip", "-n", this.namespace, "link", "del", link);
     for (const family of ["-4", "-6"]) {
       for (const table of ["6801", "6802", "6811"]) {
         runIgnoringFailure("ip", family, "-n", this.namespace, "rule", "del", "pref", table);

@@ -22,6 +22,7 @@ for path in sources.list sources.list.d mirrors keyrings trusted.gpg.d auth.conf
 done
 apt-config dump | sed -n '/^Acquire::.*::Proxy/Ip' >"$work/files/etc/apt/apt.conf.d/01proxy"
 : >"$work/files/etc/ha-cluster-guest"
+echo LANG=C.UTF-8 >"$work/files/etc/locale.conf"
 # lxcfs counts the uptime from the guest's start, but the start times of processes stay those of the host.
 cat >"$work/files/etc/systemd/system/host-uptime.service" <<'END'
 [Unit]

@@ -58,7 +58,9 @@ describe("the stack file", () => {
           appServers: listSites(20, { perDatacenter: 5 }),
           internal: { cidr: network, vip: cidr.replace("0/24", "2") },
         });
-      const [larger] = /[\d.]+\/\d+/.exec(findProblems(stack(cidr)).find(({ path }) => path === "internal.cidr")!.hint)!;
+      const [larger] = /[\d.]+\/\d+/.exec(
+        findProblems(stack(cidr)).find(({ path }) => path === "internal.cidr")!.hint,
+      )!;
       assert.ok(!findProblems(stack(larger)).some(({ path }) => path === "internal.cidr"));
     });
 });
@@ -96,7 +98,12 @@ describe("a cluster deployed in OpenStack", () => {
       rootSecret: "v2.kT5wX2Rz8Yb6NfGh29xQ7Lm4PqV3d7Hs1Jc9X",
       ...changes,
     });
-  const COMPONENTS: Record<string, string> = { host: "Host", lb: "LoadBalancer", db: "DatabaseServer", app: "AppServer" };
+  const COMPONENTS: Record<string, string> = {
+    host: "Host",
+    lb: "LoadBalancer",
+    db: "DatabaseServer",
+    app: "AppServer",
+  };
   const state: StateResource[] = [];
   const refusedPaths = (changes: RawStack) =>
     findChangeProblems({ now: { ...stack(changes), rootSecret: dualStack().rootSecret }, state: () => state })
@@ -134,7 +141,10 @@ describe("a cluster deployed in OpenStack", () => {
   });
 
   test("takes a new site and a larger disk", () => {
-    assert.deepEqual(refusedPaths({ appServers: listSites(2), database: { engine: "galera", guest: { disk: 17 } } }), []);
+    assert.deepEqual(
+      refusedPaths({ appServers: listSites(2), database: { engine: "galera", guest: { disk: 17 } } }),
+      [],
+    );
   });
 
   test("keeps its layout, its disks and its database servers", () => {
