@@ -16,8 +16,8 @@ import type { GuestRecord } from "./state.ts";
 export type Guest = PlannedLoadBalancer | InternalServer;
 
 /** The share of the CPU, in percent of a host process's, that a guest gets while the host is busy. */
-const CPU_WEIGHTS: Partial<Record<Guest["role"], number>> = { "load-balancer": 400, "app-server": 10 };
-const DATA_SERVER_CPU_WEIGHT = 200;
+const CPU_WEIGHTS: Partial<Record<Guest["role"], number>> = { "load-balancer": 800, "app-server": 100 };
+const DATA_SERVER_CPU_WEIGHT = 400;
 
 /**
  * Describes the guest that this run is to leave on its host.

@@ -32,7 +32,7 @@ test("the hosts serve through their guests, with AppArmor, cgroups v2 and the ke
     quorumRisk: { acceptedBy: "the test", on: "2025-01-01" },
     database: undefined,
     image: IMAGE,
-    "machines.compact": { flavor: "qemu.large", bootVolume: { size: 16 } },
+    "machines.compact": { flavor: "qemu.large", bootVolume: { size: 20 } },
     "appServers.app": { runtime: "php", release, guest: { memory: 768 } },
     backup: "none",
     monitoring: { alerts: "none" },
@@ -46,12 +46,12 @@ test("the hosts serve through their guests, with AppArmor, cgroups v2 and the ke
     `ip -d link show ha-wg | grep wireguard
     aa-status | grep incus-app-dc1-1
     test $(cat /sys/fs/cgroup/lxc.payload.app-dc1-1/memory.max) = ${768 * 2 ** 20}
-    test $(cat /sys/fs/cgroup/lxc.payload.lb-dc1/cpu.weight) -ge $((20 * $(cat /sys/fs/cgroup/lxc.payload.app-dc1-1/cpu.weight)))`,
+    test $(cat /sys/fs/cgroup/lxc.payload.lb-dc1/cpu.weight) -ge $((4 * $(cat /sys/fs/cgroup/lxc.payload.app-dc1-1/cpu.weight)))`,
   );
   assert.match(await inApp("dc1", "head -1 /proc/meminfo"), / 786432 kB/);
 });
 
-test("the guests share folders through the hosts' NFS mounts", async () => {
+test("the guests get a larger disk, and share folders through the hosts' NFS mounts", async () => {
   await lab.runOpenStackBatch([
     "security group create nfs",
     "security group rule create --ingress --protocol tcp --dst-port 2049 nfs",
@@ -67,7 +67,9 @@ test("the guests share folders through the hosts' NFS mounts", async () => {
     { seconds: 600, intervalMs: 8000 },
   );
   project.configure({ storage: { nfs: `${NFS_ADDRESS}:/export` }, "appServers.app.shared": ["uploads"] });
+  project.configure({ "appServers.app.guest.disk": 6 });
   await project.stack.up();
+  assert.match(await inApp("dc1", "df -BG --output=size /"), / 6G/);
   await inApp("dc1", "echo shared >/srv/app/current/uploads/note");
   assert.equal(await inApp("dc2", "cat /srv/app/current/uploads/note"), "shared\n");
 });

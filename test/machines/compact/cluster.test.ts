@@ -145,12 +145,12 @@ test("what guests send in plain text is encrypted between the hosts", async () =
   assert.match(outside.text, /^\d{4,} False$/m);
 });
 
-test("a group gets more memory and disk, and keeps its files", async () => {
+test("a group gets more memory, and keeps its files", async () => {
   await inGuest("blog-dc2-1", "echo kept >/var/tmp/note");
-  site.configure({ "appServers.blog.guest": { memory: 768, disk: 3 } });
+  site.configure({ "appServers.blog.guest.memory": 768 });
   await site.up();
-  const facts = await inGuest("blog-dc2-1", "head -1 /proc/meminfo; df -BG --output=size /; cat /var/tmp/note");
-  assert.match(facts, / 786432 kB[^]* 3G\nkept/);
+  const facts = await inGuest("blog-dc2-1", "head -1 /proc/meminfo; cat /var/tmp/note");
+  assert.match(facts, / 786432 kB\nkept/);
 });
 
 test("a removed site leaves nothing on the hosts", async () => {

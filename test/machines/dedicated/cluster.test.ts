@@ -12,10 +12,10 @@ import { withAppVariables } from "../../cloud/harness/application.ts";
 import { RecordingReceivers } from "../../support/alertReceivers.ts";
 import { DedicatedSite, GATEWAY } from "../harness/dedicatedSite.ts";
 import { addIpv6 } from "./addIpv6.ts";
+import { setUpBackups } from "./setUpBackups.ts";
 
 /* One cluster with PostgreSQL and Redis on twelve dedicated hosts. Each test leaves it healthy, so that any can run alone. */
 
-const BACKUP_ADDRESS = "203.0.113.220";
 let site: DedicatedSite;
 let receivers: RecordingReceivers;
 
@@ -40,17 +40,6 @@ const runAsApp = (script: string): Promise<string> => site.host("app-dc1-1").out
 const askRedis = (words: string, password = "$REDIS_PASSWORD"): Promise<string> =>
   runAsApp(`REDISCLI_AUTH=${password} redis-cli -h $REDIS_HOST -p $REDIS_PORT ${words} 2>&1`);
 
-async function setUpBackups(): Promise<void> {
-  const host = await site.site.boot("backup", ["external"]);
-  await host.output(`ip addr add ${BACKUP_ADDRESS}/24 dev eth0 && ssh-keygen -A && systemctl restart ssh &&
-    useradd -m -p '*' acme && install -d -o acme -m 0700 /home/acme/.ssh /srv/backups/acme &&
-    ssh-keygen -q -t ed25519 -N '' -f /root/key && cp /root/key.pub /home/acme/.ssh/authorized_keys`);
-  const hostKey = await host.output("cat /etc/ssh/ssh_host_ed25519_key.pub");
-  site.configure({ backup: { host: BACKUP_ADDRESS, user: "acme", hostKey, path: "/srv/backups/acme" } });
-  await site.setSecret("backup.privateKey", `${await host.output("cat /root/key")}\n`);
-  await site.setSecret("backup.password", "a-password-for-the-test-backups");
-}
-
 before(async () => {
   site = new DedicatedSite();
   receivers = new RecordingReceivers(GATEWAY.ipv4, site.fromOutside);
@@ -61,7 +50,7 @@ before(async () => {
     "appServers.app.uses": ["redis"],
     monitoring: { alerts: { email: receivers.settings.email } },
   });
-  await setUpBackups();
+  await setUpBackups(site);
   await site.install();
   await site.cli("hosts", "trust", "--yes");
   await site.up();

@@ -8,7 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 IMAGE=ha-cluster
 BUILT=$STATE/guest-image # its age is that of the image
-PACKAGES=systemd-sysv,dbus,libpam-systemd,openssh-server,sudo,ca-certificates,netbase,iproute2,iputils-ping,procps,ifupdown,nftables,tzdata,unattended-upgrades
+PACKAGES=systemd-sysv,dbus,openssh-server,sudo,ca-certificates,netbase,iproute2,iputils-ping,procps,ifupdown,nftables,tzdata,unattended-upgrades
 
 exec 9>"$BUILT.lock"
 flock 9

@@ -92,13 +92,13 @@ is_running() { [ -n "$(list_guests "^$ID\$" status=running)" ]; }
 
 # The daemons size themselves when they start, so a new size takes a restart. The guest has been drained.
 resize_guest() {
-    local device size="$MEMORY_MIB $DISK_GIB"
+    local device output size="$MEMORY_MIB $DISK_GIB"
     [ "$(incus config get "$ID" user.size)" != "$size" ] || return 0
     ! is_running || incus stop --timeout 300 "$ID"
     allocate_disk
     device=$(findmnt -no SOURCE --mountpoint "$DISK")
     losetup --set-capacity "$device"
-    resize2fs "$device" >/dev/null 2>&1 || fail "Cannot enlarge the file system of $ID. For the cause, run on $(uname -n): resize2fs $device"
+    output=$(resize2fs "$device" 2>&1) || fail "Cannot enlarge the file system of $ID: $output"
     incus config set "$ID" limits.memory="${MEMORY_MIB}MiB" limits.cpu.allowance="$CPU_WEIGHT%" user.size="$size"
 }
 
