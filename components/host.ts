@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { SERVER_SCRIPTS_DIR } from "../core/base/file.ts";
 import { sortForUpdate } from "../core/diff/zoneMoves.ts";
 import type { HostServer } from "../core/plan/servers.ts";
-import { OVERLAY_PORTS } from "../core/tiers/compact/plan.ts";
+import { OVERLAY_PORTS } from "../core/tiers/compact/plan/hosts.ts";
 import type { ClusterContext, PrerequisiteResources, ServerOrder } from "./context.ts";
 import { prepareServerForStop } from "./decommission.ts";
 import type { CompactMachines } from "./machines/compact.ts";

@@ -11,8 +11,8 @@ import {
   planGuestRecord,
   renderFirstBootScript,
   renderGuestSettings,
-} from "../../core/tiers/compact/guest.ts";
-import { formatGuestMachineId } from "../../core/tiers/compact/state.ts";
+} from "../../core/tiers/compact/diff/guest.ts";
+import { formatGuestMachineId } from "../../core/tiers/compact/state/parseGuest.ts";
 import type { Host } from "../host.ts";
 import { declareRemoteCommand, SSH_CONNECT_ATTEMPTS, sudoPrefix, withTimeout } from "../remote.ts";
 import type { BeforeServerStopHook, HostMachine, Machine, SshConnection } from "./machine.ts";

@@ -74,7 +74,7 @@ export class OpenStackMachines extends OwnedMachines {
     const { externalId: networkId, externalMtu: mtu, externalSubnet4Id: subnetId } = this.networks;
     const own: PortArgs = {
       ...{ name: "external", interfaceName: "", networkId, mtu, allowedAddresses: [], waitsFor: [] },
-      securityGroup: this.securityGroups.ids.host!,
+      securityGroup: this.securityGroups.ids.host,
       fixedIps: [{ subnetId, ipAddress: node.address }],
     };
     const balancer = this.plan.loadBalancers.find(({ datacenter }) => datacenter === node.datacenter);

@@ -29,7 +29,7 @@ import { validateOwnConfigStack } from "../hosts/validateOwnConfigStack.ts";
 import { checkMonitoring } from "../tiers/monitoring/checks/checkMonitoring.ts";
 import { checkAppGroups } from "../tiers/app/checks/checkAppGroups.ts";
 import { checkDatabase } from "../tiers/database/checks/checkDatabase.ts";
-import { checkCompact } from "../tiers/compact/checkCompact.ts";
+import { checkCompact } from "../tiers/compact/checks/checkCompact.ts";
 
 export type ValidationResult =
   { spec: Spec; secrets: Secrets; problems: [] } | { spec?: undefined; secrets?: undefined; problems: Problem[] };

@@ -36,7 +36,7 @@ import type { Deployed } from "../state/deployed.ts";
 import { checkDatabaseSwitches } from "../tiers/database/diff/groupDatabases.ts";
 import { checkRootSecret } from "./rootSecret.ts";
 import { checkStorageChange } from "../tiers/storage/diff/checkStorageChange.ts";
-import { checkGuestChange, checkLayoutUnchanged } from "../tiers/compact/checkGuestChange.ts";
+import { checkGuestChange, checkLayoutUnchanged } from "../tiers/compact/diff/checkGuestChange.ts";
 
 /**
  * Returns the reasons to refuse a change, each with a hint on how to make it safely. Examples are replacing, moving or

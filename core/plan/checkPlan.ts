@@ -12,7 +12,7 @@ import { checkVariableReferences } from "../tiers/app/plan/variableReferences.ts
 import { checkTcpBypasses } from "../tiers/balancer/plan/checks/tcpBypass.ts";
 import { warnSlowFailover } from "../tiers/balancer/plan/checks/slowFailover.ts";
 import { checkBackendOptions } from "../tiers/balancer/plan/checks/backendOptions.ts";
-import { checkGuestRelease } from "../tiers/compact/checkCompact.ts";
+import { checkGuestRelease } from "../tiers/compact/plan/checkGuestRelease.ts";
 
 /**
  * Finds the errors in a stack file that are only visible once the cluster has been planned, such as conflicts with the

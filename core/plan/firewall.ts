@@ -24,7 +24,7 @@ import { BACKUP_PROXY_PORT } from "../tiers/backup/proxy.ts";
 import { isStoreBackedUp } from "../tiers/store/backup.ts";
 import { STORAGE_PORTS } from "../tiers/storage/storage.ts";
 import { MONITORING_PORTS, needsNodeExporters } from "../tiers/monitoring/monitoring.ts";
-import { OVERLAY_PORTS } from "../tiers/compact/plan.ts";
+import { OVERLAY_PORTS } from "../tiers/compact/plan/hosts.ts";
 
 /** A firewall zone: one security group in the cloud, and one set of input rules on the servers. */
 export type FirewallZone = "lb-external" | "lb-internal" | "database" | "app" | "storage" | "host" | `store-${string}`;

@@ -44,7 +44,7 @@ import { allDatacenters } from "../config/slots.ts";
 import type { OwnConfigPlan } from "../hosts/plan/ownConfig/planOwnConfig.ts";
 import { needsNodeExporters } from "../tiers/monitoring/monitoring.ts";
 import { hasCloud } from "../base/machineSources.ts";
-import { formatGuestSize, planGuestSize, planHosts } from "../tiers/compact/plan.ts";
+import { formatGuestSize, planGuestSize, planHosts } from "../tiers/compact/plan/hosts.ts";
 
 /**
  * The complete design of a cluster: its servers, addresses, routing and firewall rules. The same validated stack file

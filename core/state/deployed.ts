@@ -1,13 +1,12 @@
 import type { BootVolume } from "../base/bootVolume.ts";
 import type { ServedSite } from "../tiers/balancer/plan/servedSite.ts";
-import type { Role } from "../plan/servers.ts";
+import type { GuestSize, Role } from "../plan/servers.ts";
 import type { RecordedReleases } from "../tiers/app/release.ts";
 import type { DeployedFrontNetwork, SecretVersions } from "../config/spec.ts";
 import type { SecretVersion } from "../plan/versions.ts";
 import type { ServerConfig } from "./ServerFiles.ts";
 import type { CommandFacts } from "./commandText.ts";
 import type { DeployedInventory, RunAuthor } from "./inventory.ts";
-import type { GuestRecord } from "../tiers/compact/state.ts";
 
 /** The deployed state of a stack, parsed from the Pulumi state. */
 export interface Deployed extends DeployedInventory {
@@ -278,4 +277,15 @@ export type OneTimeServerStep = (typeof ONE_TIME_SERVER_STEPS)[number];
 export interface DeployedStep extends CommandFacts {
   /** The machine that it ran on: a Nova ID, or the host key of an existing host. */
   machine?: string;
+}
+
+/** The inputs of the component that records a guest, once its host has created or changed it. */
+export interface GuestRecord extends Pick<DeployedServer, "hostname" | "addresses" | "user"> {
+  /** The ID of its host. */
+  host: string;
+  /** The number of the `pulumi up` that created the guest. */
+  installation: number;
+  /** The installation that `ha-cluster replace` has deleted for this one. */
+  replaces?: number;
+  size: GuestSize;
 }

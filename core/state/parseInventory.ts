@@ -31,7 +31,7 @@ import {
 import type { DeployedInventory, DeployedMachine, RecordedSshConnection } from "./inventory.ts";
 import { mapValues, omitUndefined } from "../base/collections.ts";
 import { parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
-import { formatGuestMachineId, parseGuest } from "../tiers/compact/state.ts";
+import { formatGuestMachineId, parseGuest } from "../tiers/compact/state/parseGuest.ts";
 
 /**
  * Reconstructs the machines from the state's resources. The stack outputs are unreliable for this: a failed `up` still

@@ -16,8 +16,8 @@ import { includesPushEvent, REMOVAL_REASON } from "./pushTriggers.ts";
 import { omitUndefined } from "../base/collections.ts";
 import { type DedicatedHostRecord, parseDedicatedHost } from "../hosts/state/parseDedicatedHosts.ts";
 import { type Role } from "../plan/servers.ts";
-import { formatGuestSize } from "../tiers/compact/plan.ts";
-import { parseGuest } from "../tiers/compact/state.ts";
+import { formatGuestSize } from "../tiers/compact/plan/hosts.ts";
+import { parseGuest } from "../tiers/compact/state/parseGuest.ts";
 
 type Metadata = Partial<Record<string, string>>;
 

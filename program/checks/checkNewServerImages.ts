@@ -6,7 +6,7 @@ import { type Change, serversToCreate } from "../../core/diff/change.ts";
 import { configKeyForBootVolume, configKeyForImage } from "../../core/diff/checks/machines.ts";
 import type { PlannedServer } from "../../core/plan/plan.ts";
 import { lookupOptions } from "../cloud/provider.ts";
-import { COMPACT_DEBIAN_RELEASE } from "../../core/tiers/compact/plan.ts";
+import { COMPACT_DEBIAN_RELEASE } from "../../core/tiers/compact/plan/hosts.ts";
 
 /** Refuses an image from which a new server could not boot, or that ha-cluster does not support. */
 export async function checkNewServerImages(change: Change): Promise<Problem[]> {

@@ -4,7 +4,11 @@ import type { Problem } from "../../core/config/problems.ts";
 import type { Change } from "../../core/diff/change.ts";
 import type { Plan } from "../../core/plan/plan.ts";
 import type { HostServer } from "../../core/plan/servers.ts";
-import { checkHostCapacity, type HostCapacity, listHostsToMeasure } from "../../core/tiers/compact/checkGuestChange.ts";
+import {
+  checkHostCapacity,
+  type HostCapacity,
+  listHostsToMeasure,
+} from "../../core/tiers/compact/diff/checkGuestChange.ts";
 import { lookupOptions } from "../cloud/provider.ts";
 import type { HostLogin } from "../hosts/dedicated/listHostLogins.ts";
 

@@ -64,7 +64,7 @@ export function stateOfDedicatedHosts(plan: DedicatedHostsPlan): StateResource[]
           },
         }),
         command("scripts", { create: `sudo -n sh .ha-cluster-scripts ${node.role} 0123456789ab # as ${plan.sshUser}` }),
-        command("adoption"),
+        command("adoption", { delete: "release-host.sh" }),
         command("secrets"),
         command("config", { stdin: bundles[node.id] }),
       ];

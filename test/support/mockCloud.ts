@@ -22,7 +22,13 @@ interface Image {
 
 export const BOOKWORM = { os_distro: "debian", os_version: "12" };
 export const TRIXIE = { os_distro: "debian", os_version: "13" };
-const FLAVOR_DISK_SIZES: Record<string, number> = { "m1.small": 10, "m1.tiny": 1, "m1.medium": 20, "m1.xlarge": 80, diskless: 0 };
+const FLAVOR_DISK_SIZES: Record<string, number> = {
+  "m1.small": 10,
+  "m1.tiny": 1,
+  "m1.medium": 20,
+  "m1.xlarge": 80,
+  diskless: 0,
+};
 
 export const SUBNETS = ["203.0.113.0/24", "2001:db8:45::/48"];
 

@@ -21,7 +21,7 @@ import { STORAGE_SERVICES } from "../../../core/tiers/storage/storage.ts";
 import { ACCESS_LOG_SERVICE } from "../../../core/tiers/balancer/plan/accessLog.ts";
 import { MONITORING_UNITS } from "../../../core/tiers/monitoring/monitoring.ts";
 import { FIREWALL_FILE, ServerFiles, filesOf } from "../../../core/state/ServerFiles.ts";
-import { HOST_SERVICE } from "../../../core/tiers/compact/renderHostFiles.ts";
+import { HOST_SERVICE } from "../../../core/tiers/compact/render/hostFiles.ts";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",

@@ -28,7 +28,6 @@ for path in /var/lib/mysql /var/lib/postgresql /var/lib/etcd /var/lib/redis /var
     # Packages create empty folders, dot files and a placeholder page.
     [ -z "$(find -H $path -type f ! -name '.*' ! -name 'index*.html' -print -quit 2>/dev/null)" ] || echo "data $path"
 done
-[ ! -x /usr/sbin/mariadbd ] || [ -d /var/lib/mysql/mysql ] || echo "emptied mariadb"
 # Whatever else the host is used for, it most likely accepts connections.
 ss -ltnp | awk 'NR > 1 && $4 !~ /^(127\.|\[::1\])/ && $4 !~ /:(22|5355)$/ {
     print "listener", $4, (split($0, quoted, "\"") > 1 ? quoted[2] : "?")

@@ -1,4 +1,4 @@
-import { parseGuest } from "../../tiers/compact/state.ts";
+import { parseGuest } from "../../tiers/compact/state/parseGuest.ts";
 import { type ExportedDeployment, getResourceMachineId, type StateResource } from "../../state/resources.ts";
 import { StateIndex } from "../../state/StateIndex.ts";
 

@@ -25,7 +25,7 @@ import {
   renderDatabaseSecretFiles,
 } from "../../tiers/database/render/databaseFiles.ts";
 import { renderLoadBalancerFiles, renderLoadBalancerSecretFiles } from "../../tiers/balancer/render/balancerFiles.ts";
-import { renderHostFiles } from "../../tiers/compact/renderHostFiles.ts";
+import { renderHostFiles } from "../../tiers/compact/render/hostFiles.ts";
 
 /** Renders all files that ha-cluster installs on a server, except secrets. */
 export function renderServerFiles(plan: Plan, node: PlannedServer, samples: SampleAppFiles): ConfigFile[] {

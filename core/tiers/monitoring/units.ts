@@ -2,7 +2,6 @@ import { renderSystemdSandbox } from "../../base/confinement.ts";
 import { type ConfigFile, file, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
 import { ALERTMANAGER_CONFIG_FILE } from "./alertmanager.ts";
 import { MONITORING_DIR, MONITORING_PORTS as PORTS, PROMETHEUS_CONFIG_FILE } from "./monitoring.ts";
-import type { Server } from "../../plan/servers.ts";
 
 /*
  * The units replace Debian's under the same names. A package update therefore restarts them, and Debian's defaults,
@@ -28,7 +27,15 @@ const NODE_COLLECTORS = [
 const unitFile = (name: string, text: string): ConfigFile => file(`/etc/systemd/system/${name}`, text);
 
 /** Renders the units that every monitored server runs. */
-export function renderExporterUnits({ internal: address, role, guest }: Server): ConfigFile[] {
+export function renderExporterUnits({
+  internal: address,
+  role,
+  guest,
+}: {
+  internal: string;
+  role: string;
+  guest?: object;
+}): ConfigFile[] {
   // A guest would report the OOM kills of its whole host, and a host the disks of all its guests.
   const collectors = NODE_COLLECTORS.filter((name) => !guest || name !== "vmstat");
   const guestMounts = role === "host" ? "|var/lib/ha-cluster-guests/|var/lib/incus/" : "";

@@ -11,7 +11,7 @@ import { formatDiskArguments, STORAGE_DEBIAN_LIMIT } from "../../../core/tiers/s
 import { getStoreDefinition } from "../../../core/tiers/store/stores.ts";
 import { formatNetwork, networkContainsIp, networksOverlap, parseIp } from "../../../core/config/ip.ts";
 import { parseNetworkOrThrow } from "../../../core/plan/addresses.ts";
-import { COMPACT_DEBIAN_RELEASE } from "../../../core/tiers/compact/plan.ts";
+import { COMPACT_DEBIAN_RELEASE } from "../../../core/tiers/compact/plan/hosts.ts";
 
 /** A check of a new or reinstalled host, which must pass before any host of the cluster is changed. */
 export interface NewHostCheck {
@@ -58,12 +58,6 @@ function* checkSystem(facts: HostFacts, node: PlannedServer, plan: Plan): Genera
     };
   if (facts("mirror").length > 0)
     yield { cause: "has no Debian mirror in its apt sources", hint: "add one, and check it with `apt-get update`" };
-  // Only the package's installation creates the system tables.
-  if (facts("emptied").length > 0 && node.role === "database" && plan.database!.engine === "galera")
-    yield {
-      cause: "has MariaDB installed, but an empty /var/lib/mysql",
-      hint: "run `apt-get purge 'mariadb-*'` on it",
-    };
   if (missing.length > 0)
     yield {
       cause: `lacks ${formatNameList(missing)}`,

@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { until } from "../../../clients/process/poll.ts";
 import { CompactProject } from "./compactProject.ts";
 
-/* Two hosts under QEMU, with Debian 13's own kernel. They have no database, because emulation is slow. */
+/* Two hosts under QEMU, with Debian 13's own kernel. */
 
 const IMAGE = "debian-13-genericcloud";
 const NFS_ADDRESS = "198.51.100.200";
@@ -30,9 +30,10 @@ test("the hosts serve through their guests, with AppArmor, cgroups v2 and the ke
   project.configure({
     datacenters: { dc1: {}, dc2: {} },
     quorumRisk: { acceptedBy: "the test", on: "2025-01-01" },
-    database: undefined,
+    loadBalancers: { guest: { memory: 512 } },
+    "database.guest": { memory: 1024, disk: 4 },
     image: IMAGE,
-    "machines.compact": { flavor: "qemu.large", bootVolume: { size: 20 } },
+    "machines.compact": { flavor: "qemu.large", bootVolume: { size: 24 } },
     "appServers.app": { runtime: "php", release, guest: { memory: 768 } },
     backup: "none",
     monitoring: { alerts: "none" },

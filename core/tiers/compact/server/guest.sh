@@ -1,7 +1,7 @@
 #!/bin/sh
 # Creates, resizes and deletes one guest of this host. Safe to rerun.
 #
-#   guest.sh apply ID <script   The environment describes the guest; see guest.ts. A new guest runs the script.
+#   guest.sh apply ID <script   The environment describes the guest; see diff/guest.ts. A new guest runs the script.
 #   guest.sh delete ID          Deletes the guest with its data.
 set -eu
 umask 022
@@ -59,7 +59,7 @@ create_guest() {
     incus storage create "$ID" dir source="$DISK/pool"
     incus create ha-cluster "$ID" --no-profiles --storage "$ID" -c user.role="$ROLE" -c boot.autostart=true \
         -c security.idmap.isolated=true -c security.nesting=true -c security.guestapi=false \
-        -c limits.processes=8192 -c limits.memory.swap=false -c limits.memory="${MEMORY_MIB}MiB" \
+        -c limits.processes=8192 -c limits.memory.swap=false -c limits.memory="${MEMORY_LIMIT}MiB" \
         --network ha-br -d "eth0,name=$INTERFACE" -d "eth0,host_name=$port" -d "eth0,hwaddr=$mac" -d "eth0,mtu=$GUEST_MTU"
     [ "$ROLE" != load-balancer ] || add_external_interface
     if [ "$ROLE" = app-server ]; then
@@ -88,18 +88,18 @@ add_external_interface() {
     incus config device add "$ID" external nic name="$EXTERNAL_INTERFACE" "$@"
 }
 
-is_running() { [ -n "$(list_guests "^$ID\$" status=running)" ]; }
+is_guest_running() { [ -n "$(list_guests "^$ID\$" status=running)" ]; }
 
 # The daemons size themselves when they start, so a new size takes a restart. The guest has been drained.
 resize_guest() {
-    local device output size="$MEMORY_MIB $DISK_GIB"
+    local device output size="$MEMORY_LIMIT $DISK_GIB"
     [ "$(incus config get "$ID" user.size)" != "$size" ] || return 0
-    ! is_running || incus stop --timeout 300 "$ID"
+    ! is_guest_running || incus stop --timeout 300 "$ID"
     allocate_disk
     device=$(findmnt -no SOURCE --mountpoint "$DISK")
     losetup --set-capacity "$device"
     output=$(resize2fs "$device" 2>&1) || fail "Cannot enlarge the file system of $ID: $output"
-    incus config set "$ID" limits.memory="${MEMORY_MIB}MiB" limits.cpu.allowance="$CPU_WEIGHT%" user.size="$size"
+    incus config set "$ID" limits.memory="${MEMORY_LIMIT}MiB" limits.cpu.allowance="$CPU_WEIGHT%" user.size="$size"
 }
 
 # An unprivileged guest cannot mount NFS. The host does, and the mount propagates. It ends with the host's next boot if
@@ -132,7 +132,7 @@ apply_guest() {
     fi
     resize_guest
     mount_export
-    is_running || incus start "$ID"
+    is_guest_running || incus start "$ID"
     ! has_scripts || return 0
     wait_for 120 has_booted || fail "$ID did not boot. For the cause, run on $(uname -n): incus console --show-log $ID"
     run_in_guest "$ID" sh -s

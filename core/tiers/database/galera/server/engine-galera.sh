@@ -39,7 +39,16 @@ galera_validate_config() {
     options_validate
 }
 
+# Only the package's installation creates the system tables, and a new host may have had the package already.
+create_missing_system_tables() {
+    local output
+    [ "$BUNDLE" = files ] && [ ! -e "$GALERA_CONFIG" ] && [ -z "$(ls "$MARIADB_DATA_DIR" 2>/dev/null)" ] || return 0
+    output=$(mariadb-install-db --no-defaults --user=mysql --datadir="$MARIADB_DATA_DIR" --skip-test-db --skip-name-resolve 2>&1) ||
+        fail "Cannot create MariaDB's system tables: $output"
+}
+
 galera_pre_install() {
+    create_missing_system_tables
     tls_refuse_skipped_rollout_step galera mariadb_is_synced
     # Applications expect a new value of database.tls to be in effect.
     if [ "$(mariadb_state)" = active ] && [ "$(grep -s ^TLS= "$INCOMING/files$GALERA_NODE_FILE")" = "$(grep -s ^TLS= "$GALERA_NODE_FILE")" ]; then

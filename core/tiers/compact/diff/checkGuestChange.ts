@@ -1,11 +1,11 @@
-import type { Problem } from "../../config/problems.ts";
-import type { Change } from "../../diff/change.ts";
-import { configKeyForFlavor } from "../../diff/checks/machines.ts";
-import { removesOldKeys } from "../../diff/logins.ts";
-import { listServers, type Plan } from "../../plan/plan.ts";
-import type { GuestSize, HostServer } from "../../plan/servers.ts";
-import type { Deployed } from "../../state/deployed.ts";
-import { formatGuestSize } from "./plan.ts";
+import type { Problem } from "../../../config/problems.ts";
+import type { Change } from "../../../diff/change.ts";
+import { configKeyForFlavor } from "../../../diff/checks/machines.ts";
+import { removesOldKeys } from "../../../diff/logins.ts";
+import { listServers, type Plan } from "../../../plan/plan.ts";
+import type { GuestSize, HostServer } from "../../../plan/servers.ts";
+import type { Deployed } from "../../../state/deployed.ts";
+import { formatGuestSize } from "../plan/hosts.ts";
 
 /** Refuses another layout. Pulumi would delete every server, and create it again elsewhere. */
 export function checkLayoutUnchanged({ hosts }: Plan, { servers }: Deployed): Problem[] {

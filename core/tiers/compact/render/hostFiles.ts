@@ -1,13 +1,13 @@
-import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../base/file.ts";
-import { parseNetworkOrThrow } from "../../plan/addresses.ts";
-import type { Plan } from "../../plan/plan.ts";
-import type { HostServer } from "../../plan/servers.ts";
-import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "../../push/render/logins.ts";
-import { renderNftables } from "../../push/render/nftables.ts";
-import { CONNTRACK_DROP_IN } from "../../push/render/system.ts";
-import { renderAutoUpgradeExclusions } from "../../push/render/updates.ts";
-import { OVERLAY_PORTS } from "./plan.ts";
-import type { FirewallRule } from "../../plan/firewall.ts";
+import { type ConfigFile, file, secretFile, SERVER_SCRIPTS_DIR } from "../../../base/file.ts";
+import { parseNetworkOrThrow } from "../../../plan/addresses.ts";
+import type { Plan } from "../../../plan/plan.ts";
+import type { HostServer } from "../../../plan/servers.ts";
+import { renderOperatorSshKeyFiles, SSHD_LIMITS_FILE } from "../../../push/render/logins.ts";
+import { renderNftables } from "../../../push/render/nftables.ts";
+import { CONNTRACK_DROP_IN } from "../../../push/render/system.ts";
+import { renderAutoUpgradeExclusions } from "../../../push/render/updates.ts";
+import { OVERLAY_PORTS } from "../plan/hosts.ts";
+import type { FirewallRule } from "../../../plan/firewall.ts";
 
 export const HOST_SERVICE = "ha-cluster-host.service";
 

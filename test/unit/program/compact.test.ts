@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
-import program from "../../../../../index.ts";
-import { computeClusterChange } from "../../../../../core/diff/change.ts";
-import { validateAndPlan } from "../../../../../core/plan/load.ts";
-import { createPlan, listServers } from "../../../../../core/plan/plan.ts";
-import { parseDeployedState } from "../../../../../core/state/parseState.ts";
-import type { StateResource } from "../../../../../core/state/resources.ts";
-import { checkHostCapacity } from "../../../../../core/tiers/compact/checkGuestChange.ts";
-import { findChangeProblems } from "../../../../support/changes.ts";
-import { setMockImages, TRIXIE } from "../../../../support/mockCloud.ts";
-import { runProgram } from "../../../../support/program.ts";
-import { COMPACT_KEYS, dualStack, NOW, type RawStack, specOf, WITH_WITNESS } from "../../../../support/specs.ts";
+import program from "../../../index.ts";
+import { computeClusterChange } from "../../../core/diff/change.ts";
+import { validateAndPlan } from "../../../core/plan/load.ts";
+import { createPlan, listServers } from "../../../core/plan/plan.ts";
+import { parseDeployedState } from "../../../core/state/parseState.ts";
+import type { StateResource } from "../../../core/state/resources.ts";
+import { checkHostCapacity } from "../../../core/tiers/compact/diff/checkGuestChange.ts";
+import { findChangeProblems } from "../../support/changes.ts";
+import { setMockImages, TRIXIE } from "../../support/mockCloud.ts";
+import { runProgram } from "../../support/program.ts";
+import { COMPACT_KEYS, dualStack, NOW, type RawStack, specOf, WITH_WITNESS } from "../../support/specs.ts";
 
 const onHosts = (changes: RawStack = {}): RawStack => dualStack({ ...COMPACT_KEYS, ...changes });
 const findProblems = (raw: RawStack) => validateAndPlan(raw, "dev", NOW).problems;

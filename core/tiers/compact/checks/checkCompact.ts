@@ -1,14 +1,10 @@
-import { readHostAddress } from "../../config/addresses.ts";
-import { checkPerDatacenterMap } from "../../config/checks/machines.ts";
-import { findKeys, ROLE_KEYS } from "../../config/checks/machineSource.ts";
-import { networkContainsIp, parseNetwork } from "../../config/ip.ts";
-import type { Problem } from "../../config/problems.ts";
-import { hasKey, type PartialStackFile, sortedEntries, sortedKeys } from "../../config/schema/draft.ts";
-import { formatKeyPath } from "../../config/schema/messages.ts";
-import { getDatabaseEngine } from "../database/engines.ts";
-import { STORES } from "../store/stores.ts";
-import type { Plan } from "../../plan/plan.ts";
-import { COMPACT_DEBIAN_RELEASE } from "./plan.ts";
+import { readHostAddress } from "../../../config/addresses.ts";
+import { checkPerDatacenterMap } from "../../../config/checks/machines.ts";
+import { findKeys, ROLE_KEYS } from "../../../config/checks/machineSource.ts";
+import { networkContainsIp, parseNetwork } from "../../../config/ip.ts";
+import type { Problem } from "../../../config/problems.ts";
+import { hasKey, type PartialStackFile, sortedEntries, sortedKeys } from "../../../config/schema/draft.ts";
+import { formatKeyPath } from "../../../config/schema/messages.ts";
 
 const KEY = "machines.compact";
 
@@ -75,21 +71,4 @@ function* checkHostAddresses({ machines, internal }: PartialStackFile): Generato
       yield { path, cause: "is inside `internal.cidr`", hint: "give `internal.cidr` a range that the hosts don't use" };
     seen.add(ip.value);
   }
-}
-
-/** Refuses the stores and settings that don't work on the guests' Debian release. */
-export function* checkGuestRelease({ hosts, stores, database }: Plan): Generator<Problem> {
-  if (!hosts) return;
-  const ofDatabase = getDatabaseEngine(database!).findDebianLimit?.(database!.settings);
-  const limits = [
-    ...(ofDatabase ? [{ ...ofDatabase, path: `database.${ofDatabase.key}` }] : []),
-    ...Object.entries(STORES).flatMap(([name, { debianLimit }]) =>
-      debianLimit && stores.some(({ store }) => store === name)
-        ? { ...debianLimit, path: `stores.${name}`, hint: "remove it, or use a server for each role" }
-        : [],
-    ),
-  ];
-  for (const { path, newest, reason, hint } of limits)
-    if (newest < COMPACT_DEBIAN_RELEASE)
-      yield { path, cause: `the servers of \`${KEY}\` run Debian ${COMPACT_DEBIAN_RELEASE}, where ${reason}`, hint };
 }

@@ -1,8 +1,8 @@
-import { formatIp, nthIp } from "../../config/ip.ts";
-import { allDatacenters } from "../../config/slots.ts";
-import type { Spec } from "../../config/spec.ts";
-import { computeInternalAddress, parseNetworkOrThrow } from "../../plan/addresses.ts";
-import type { GuestSize, HostServer, Role } from "../../plan/servers.ts";
+import { formatIp, nthIp } from "../../../config/ip.ts";
+import { allDatacenters } from "../../../config/slots.ts";
+import type { Spec } from "../../../config/spec.ts";
+import { computeInternalAddress, parseNetworkOrThrow } from "../../../plan/addresses.ts";
+import type { GuestSize, HostServer, Role } from "../../../plan/servers.ts";
 
 /** The UDP ports of the overlay: WireGuard between the hosts, and VXLAN inside it. */
 export const OVERLAY_PORTS = { wireguard: 51820, vxlan: 4790 };

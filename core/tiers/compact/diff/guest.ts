@@ -1,17 +1,17 @@
-import { deriveMacAddress } from "../../hosts/render/hostInstallation.ts";
-import { quoteForShell } from "../../base/shell.ts";
-import type { Change } from "../../diff/change.ts";
-import type { InternalServer, Plan, PlannedLoadBalancer } from "../../plan/plan.ts";
+import { deriveMacAddress } from "../../../hosts/render/hostInstallation.ts";
+import { quoteForShell } from "../../../base/shell.ts";
+import type { Change } from "../../../diff/change.ts";
+import type { InternalServer, Plan, PlannedLoadBalancer } from "../../../plan/plan.ts";
 import {
   internalServerInterfaceStanzas,
   loadBalancerInterfaceStanzas,
   renderInterfaces,
   renderNameServers,
-} from "../../push/render/network.ts";
-import type { KeyPair } from "../../secrets/openssh.ts";
-import { formatSshUserAndKeyVersions } from "../../state/login.ts";
-import { hostIdOf } from "./plan.ts";
-import type { GuestRecord } from "./state.ts";
+} from "../../../push/render/network.ts";
+import type { KeyPair } from "../../../secrets/openssh.ts";
+import { formatSshUserAndKeyVersions } from "../../../state/login.ts";
+import { hostIdOf } from "../plan/hosts.ts";
+import type { GuestRecord } from "../../../state/deployed.ts";
 
 export type Guest = PlannedLoadBalancer | InternalServer;
 
@@ -50,7 +50,7 @@ export function renderGuestSettings(plan: Plan, node: Guest, { installation, rep
     ROLE: node.role,
     INSTALLATION: installation,
     REPLACES: replaces,
-    MEMORY_MIB: size.memory,
+    MEMORY_LIMIT: size.memory,
     DISK_GIB: size.disk,
     CPU_WEIGHT: CPU_WEIGHTS[node.role] ?? DATA_SERVER_CPU_WEIGHT,
     ADDRESS: node.internal,
