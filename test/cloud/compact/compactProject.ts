@@ -6,6 +6,9 @@ import { buildCompactMirror } from "../../machines/harness/compactMirror.ts";
 import { startPackageMirror } from "../examples/packageMirror.ts";
 import { MemberProject } from "../harness/memberProject.ts";
 
+/** The client namespace's address on the network `public`. */
+const MIRROR_ADDRESS = "203.0.113.62";
+
 /** A compact cluster in the lab's ordinary account, whose hosts get nothing but a mirror. */
 export class CompactProject extends MemberProject {
   private mirror?: { close: () => void };
@@ -14,7 +17,7 @@ export class CompactProject extends MemberProject {
   async init(qemuImage?: string): Promise<void> {
     const archive = await buildCompactMirror();
     await this.open(qemuImage);
-    this.mirror = await startPackageMirror(archive);
+    this.mirror = await startPackageMirror(archive, MIRROR_ADDRESS, MIRROR_ADDRESS);
     await this.generateStackFile("--compact");
   }
 

@@ -20,12 +20,13 @@ export function getMirrorUrl(folder: string, host = CLIENT.ipv4): string {
  * now on. Call this after `lab.sh up`, which resets the vendor data.
  *
  * @param host the mirror's name or address in the servers' apt sources
+ * @param address the client namespace's address at which the servers reach it
  */
-export async function startPackageMirror(aptArchive: string, host = CLIENT.ipv4): Promise<{ close: () => void }> {
-  const serve = ["python3", "-m", "http.server", "--bind", CLIENT.ipv4, "--directory", DOWNLOADS, `${PORT}`];
+export async function startPackageMirror(aptArchive: string, host = CLIENT.ipv4, address = CLIENT.ipv4): Promise<{ close: () => void }> {
+  const serve = ["python3", "-m", "http.server", "--bind", address, "--directory", DOWNLOADS, `${PORT}`];
   const server = spawn(...buildLabClientCommand("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });
   server.unref();
-  const url = getMirrorUrl(aptArchive);
+  const url = getMirrorUrl(aptArchive, address);
   const request = () => lab.runInClientNamespace("curl", "-fsI", "--noproxy", "*", url);
   await until("the package mirror to answer", request, ({ code }) => code === 0, { seconds: 60 });
   const content = `deb [trusted=yes] ${getMirrorUrl(aptArchive, host)} ./\n`;

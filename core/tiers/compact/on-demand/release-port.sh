@@ -6,6 +6,6 @@ set -eu
 interface=$(grep -lixF "$1" /sys/class/net/*/address | cut -d / -f 5)
 netplan set "ethernets.$interface=null"
 netplan generate
-networkctl reload
+systemctl restart systemd-networkd # networkctl needs D-Bus, which is not running yet
 ip addr flush dev "$interface"
 ip link set "$interface" down
