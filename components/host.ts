@@ -5,14 +5,19 @@ import type { HostServer } from "../core/plan/servers.ts";
 import { OVERLAY_PORTS } from "../core/tiers/compact/plan/hosts.ts";
 import type { ClusterContext, PrerequisiteResources, ServerOrder } from "./context.ts";
 import { prepareServerForStop } from "./decommission.ts";
-import type { CompactMachines } from "./machines/compact.ts";
-import type { HostMachine } from "./machines/machine.ts";
+import type { BeforeServerStopHook, HostMachine } from "./machines/machine.ts";
 import { planPushOrder, pushToServer } from "./push.ts";
 import { declareRemoteCommand, sudoPrefix } from "./remote.ts";
 
+interface HostSource {
+  /** The declared hosts, by datacenter. */
+  hosts: Map<string, Host>;
+  host(node: HostServer, before: BeforeServerStopHook, parent: pulumi.Resource): HostMachine;
+}
+
 interface HostArgs extends ServerOrder {
   context: ClusterContext;
-  machines: CompactMachines;
+  machines: HostSource;
   node: HostServer;
 }
 
@@ -87,7 +92,7 @@ export class Host extends pulumi.ComponentResource {
  */
 export function declareHosts(
   context: ClusterContext,
-  machines: CompactMachines,
+  machines: HostSource,
   dependencies: PrerequisiteResources,
   place: (node: HostServer, order: ServerOrder, declare: (order: ServerOrder) => Host) => Host,
   parent: pulumi.Resource,
