@@ -162,8 +162,8 @@ export const LONG_AREAS: Record<string, Area> = {
     },
   },
   "own-kernel": {
-    guards: "compact hosts with Debian's own kernel, AppArmor and NFS, on emulated servers",
-    minutes: { "cloud/compact/own-kernel": 40 },
+    guards: "a compact host with Debian's own kernel, AppArmor and NFS, under emulation",
+    minutes: { "machines/compact/own-kernel": 25 },
   },
   "stock-image": {
     guards: "Debian's own cloud image and boot volumes, on emulated servers",

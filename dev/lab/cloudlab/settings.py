@@ -50,7 +50,6 @@ IMAGES = (*RELEASES, *LAYERS)
 FLAVORS = (("m1.tiny", 1, 512, 1), ("m1.small", 1, 2048, 10), ("m1.medium", 2, 4096, 20), ("m1.large", 4, 8192, 60))
 QEMU_FLAVOR = "qemu.small"  # Servers with this flavor run under QEMU instead of systemd-nspawn.
 DISKLESS_QEMU_FLAVOR = "qemu.diskless"
-LARGE_QEMU_FLAVOR = "qemu.large"
 STOCK_IMAGE = "debian-13-genericcloud"  # The only image for boot volumes. `lab.sh image` builds it.
 QEMU_OVERHEAD_MIB = 1280  # The memory that QEMU may use in addition to the guest's.
 

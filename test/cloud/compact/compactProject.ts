@@ -14,9 +14,9 @@ export class CompactProject extends MemberProject {
   private mirror?: { close: () => void };
 
   /** Writes the stack file with `init --cloud --compact`. */
-  async init(qemuImage?: string): Promise<void> {
+  async init(): Promise<void> {
     const archive = await buildCompactMirror();
-    await this.open(qemuImage);
+    await this.open();
     this.mirror = await startPackageMirror(archive, MIRROR_ADDRESS, MIRROR_ADDRESS);
     await this.generateStackFile("--compact");
   }

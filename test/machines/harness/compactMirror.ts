@@ -48,6 +48,7 @@ export async function buildCompactMirror(): Promise<string> {
     ...read("core/tiers/compact/server/guest-image.sh", /^PACKAGES=(.*)/m)[1]!.split(","),
     ...read("core/tiers/compact/server/role-host.sh", /^host_packages.*' (.*); }/m)[1]!.split(" "),
     "wireguard-go",
+    "nfs-kernel-server",
   ];
   return buildCachedFolder(
     "compact",

@@ -279,7 +279,7 @@ def _nics(network_info):
 
 
 def _is_qemu(flavor: Flavor) -> bool:
-    return flavor.name in (settings.QEMU_FLAVOR, settings.DISKLESS_QEMU_FLAVOR, settings.LARGE_QEMU_FLAVOR)
+    return flavor.name in (settings.QEMU_FLAVOR, settings.DISKLESS_QEMU_FLAVOR)
 
 
 def _disk_gib(flavor):

@@ -28,5 +28,4 @@ if __name__ == "__main__":
         nova = Api("compute", "admin", password)
         nova.ensure("/flavors", "flavor", settings.QEMU_FLAVOR, vcpus=1, ram=1024, disk=10)
         nova.ensure("/flavors", "flavor", settings.DISKLESS_QEMU_FLAVOR, vcpus=1, ram=1024, disk=0)
-        nova.ensure("/flavors", "flavor", settings.LARGE_QEMU_FLAVOR, vcpus=1, ram=3072, disk=0)
         seed._image(Api("image", "admin", password, "/v2"), settings.STOCK_IMAGE, hw_machine_type="q35")
