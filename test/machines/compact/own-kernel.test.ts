@@ -62,7 +62,8 @@ function applyGuest(id: string, size?: GuestSize): Promise<string> {
 async function push(id: string): Promise<void> {
   const node = findNode(id);
   const prefix = node.guest ? `incus exec -T ${id} -- ` : "";
-  await host.output(`${prefix}sh -s ${node.role}`, NodeScripts.of(nodeFiles, plan)(node).text);
+  const { version, text } = NodeScripts.of(nodeFiles, plan)(node);
+  await host.output(`${prefix}sh -s ${node.role} ${version}`, text);
   if (node.role === "app-server") await host.output(`${prefix}/opt/ha-cluster/app-founding.sh`);
   const command = `${prefix}/opt/ha-cluster/push.sh ${node.role}`;
   await host.output(`${command} secrets`, bundleFiles(renderServerSecrets(plan, node, SECRETS, secrets)));
