@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { NodeScripts } from "../../../components/scripts.ts";
-import { createPlan, listServers } from "../../../core/plan/plan.ts";
+import { createPlan, listServers, serverSoftwareOf } from "../../../core/plan/plan.ts";
 import type { GuestSize } from "../../../core/plan/servers.ts";
 import { readNodeFiles } from "../../../core/push/readNodeFiles.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
+import {
+  computeScriptsVersion,
+  renderScriptInstaller,
+  selectScriptsForRole,
+} from "../../../core/push/render/scripts.ts";
 import { renderServerSecrets } from "../../../core/push/render/secrets.ts";
 import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
 import { DerivedSecrets } from "../../../core/secrets/derive.ts";
@@ -62,8 +66,9 @@ function applyGuest(id: string, size?: GuestSize): Promise<string> {
 async function push(id: string): Promise<void> {
   const node = findNode(id);
   const prefix = node.guest ? `incus exec -T ${id} -- ` : "";
-  const { version, text } = NodeScripts.of(nodeFiles, plan)(node);
-  await host.output(`${prefix}sh -s ${node.role} ${version}`, text);
+  const scripts = selectScriptsForRole(nodeFiles, node.role, serverSoftwareOf(plan, node));
+  const installer = renderScriptInstaller(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster");
+  await host.output(`${prefix}sh -s ${node.role} ${computeScriptsVersion(scripts)}`, installer);
   if (node.role === "app-server") await host.output(`${prefix}/opt/ha-cluster/app-founding.sh`);
   const command = `${prefix}/opt/ha-cluster/push.sh ${node.role}`;
   await host.output(`${command} secrets`, bundleFiles(renderServerSecrets(plan, node, SECRETS, secrets)));
@@ -74,7 +79,9 @@ before(async () => {
   await host.boot(await buildCompactMirror());
   await host.output("cat >/etc/outside.sh", SET_UP_NETWORK);
   await host.output("cat >/etc/systemd/system/outside.service; systemctl enable --now outside", NETWORK_UNIT);
-  await host.waitFor("echo 'deb [trusted=yes] http://203.0.113.1:8010/ ./' >/etc/apt/sources.list; apt-get update --error-on=any");
+  await host.waitFor(
+    "echo 'deb [trusted=yes] http://203.0.113.1:8010/ ./' >/etc/apt/sources.list; apt-get update --error-on=any",
+  );
   await host.output(`apt-get install -qq --no-install-recommends nfs-kernel-server
     install -d -o 33 -g 33 /export
     echo '/export 203.0.113.21(rw,no_subtree_check,all_squash,anonuid=33,anongid=33)' >/etc/exports
