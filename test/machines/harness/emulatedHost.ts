@@ -15,6 +15,9 @@ const ADDRESS = "192.0.2.15";
 const EMULATION_PARAMETERS =
   "norandmaps mitigations=off init_on_alloc=0 audit=0 cryptomgr.notests no_timer_check tsc=reliable clearcpuid=cx16";
 
+/** sshd generates its own keys on a first boot. */
+const WITHOUT_CLOUD_INIT = "cloud-init=disabled systemd.condition_first_boot=1 systemd.firstboot=off";
+
 /** Debian 13 with its own kernel, under QEMU. It has no network but the test's SSH connection. */
 export class EmulatedHost {
   private readonly folder = mkdtempSync("/var/tmp/ha-cluster-emulated-");
@@ -35,7 +38,7 @@ export class EmulatedHost {
     this.port = (listener.address() as AddressInfo).port;
     listener.close();
     const key = readFileSync(join(this.folder, "key.pub"), "utf8").split(" ")[1]!;
-    const parameters = `root=/dev/vda1 rw console=ttyS0 cloud-init=disabled ${EMULATION_PARAMETERS} net.ifnames=0 lab.interface=eth0 lab.address=${ADDRESS}/24 lab.key=${key}`;
+    const parameters = `root=/dev/vda1 rw console=ttyS0 ${WITHOUT_CLOUD_INIT} ${EMULATION_PARAMETERS} net.ifnames=0 lab.interface=eth0 lab.address=${ADDRESS}/24 lab.key=${key}`;
     const options = `--pdeathsig KILL qemu-system-x86_64 -accel tcg,tb-size=1024 -smp 2 -m 4096 -nodefaults -display none
       -serial stdio -kernel ${image}/vmlinuz -initrd ${image}/initrd.img -device virtio-rng-pci
       -drive if=virtio,cache=unsafe,file=root.qcow2 -drive if=virtio,format=raw,file=files.img
