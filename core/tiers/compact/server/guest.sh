@@ -139,6 +139,9 @@ apply_guest() {
     incus exec -T "$ID" -- systemctl -q is-active ssh || fail "The SSH server of $ID did not start."
 }
 
+# The script of an interrupted run may still be at work.
+exec 8>"/run/ha-cluster-guest-$ID.lock"
+flock 8
 mkdir -p "$GUEST_SETTINGS"
 install -d -m 0711 "$GUESTS"
 case $1 in
