@@ -104,6 +104,10 @@ test("the host serves through its guests, with AppArmor, cgroups v2 and the kern
 });
 
 test("the application writes to the NFS export that its host mounts", async () => {
+  // The mount also reaches a guest that started first.
+  await host.output("systemctl stop ha-cluster-export@app-dc3-1; incus restart app-dc3-1");
+  assert.doesNotMatch(await inApp("cat /proc/mounts"), /nfs4/);
+  await host.output("systemctl start ha-cluster-export@app-dc3-1");
   await inApp("echo shared >/srv/app/current/uploads/note");
   assert.equal(await host.output("cat /export/app/uploads/note"), "shared");
 });

@@ -109,7 +109,11 @@ mount_export() {
         [ ! -e "$GUEST_SETTINGS/$ID.export" ] || systemctl -q disable "ha-cluster-export@$ID"
         return 0
     fi
-    if ! grep -qsxF "SOURCE=${EXPORT%/}/$FOLDER" "$GUEST_SETTINGS/$ID.export" || ! systemctl -q is-active "ha-cluster-export@$ID"; then
+    if systemctl -q is-active "ha-cluster-export@$ID"; then
+        # A guest that started after the mount would keep it.
+        grep -qxF "SOURCE=${EXPORT%/}/$FOLDER" "$GUEST_SETTINGS/$ID.export" ||
+            fail "storage.nfs: $(uname -n) still has the previous export mounted for $ID. First run: ha-cluster patch --reboot always"
+    else
         "$HERE/create-export-folder.sh" "$EXPORT" "$FOLDER"
         echo "SOURCE=${EXPORT%/}/$FOLDER" >"$GUEST_SETTINGS/$ID.export"
         systemctl restart "ha-cluster-export@$ID" || fail "storage.nfs: cannot mount $EXPORT: $(recent_logs "ha-cluster-export@$ID")"
