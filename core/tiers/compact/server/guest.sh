@@ -94,7 +94,10 @@ is_guest_running() { [ -n "$(list_guests "^$ID\$" status=running)" ]; }
 resize_guest() {
     local device output size="$MEMORY_LIMIT $DISK_GIB"
     [ "$(incus config get "$ID" user.size)" != "$size" ] || return 0
-    ! is_guest_running || incus stop --timeout 300 "$ID"
+    if is_guest_running; then
+        wait_for 120 has_booted || : # a service that is still starting can cancel the shutdown
+        incus stop --timeout 300 "$ID"
+    fi
     allocate_disk
     device=$(findmnt -no SOURCE --mountpoint "$DISK")
     losetup --set-capacity "$device"
