@@ -35,13 +35,14 @@ ExecStart=-umount /proc/uptime
 END
 ln -s ../host-uptime.service "$work/files/etc/systemd/system/sysinit.target.wants"
 
+# mmdebstrap needs free file descriptors below 10, so it does not get those of the locks.
 # shellcheck disable=SC2016 # expanded by mmdebstrap's shell
 mmdebstrap --variant=minbase --include=$PACKAGES --setup-hook="cp -a $work/files/. \"\$1\"" \
     --essential-hook='echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/unsafe"' \
     --customize-hook='rm "$1/etc/dpkg/dpkg.cfg.d/unsafe" "$1"/etc/ssh/ssh_host_*' \
     --customize-hook='systemctl -q --root "$1" disable ssh nftables' \
     --customize-hook='systemctl -q --root "$1" mask sshd-keygen.service systemd-modules-load.service sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount' \
-    '' "$work/root.tar" </dev/null >"$work/log" 2>&1 ||
+    '' "$work/root.tar" </dev/null >"$work/log" 2>&1 8>&- 9>&- ||
     fail "$(tail -n 12 "$work/log" | cut -c 1-200 | sed 's/^/    /')
 Cannot build the servers' image on $(uname -n). Make apt-get update work there, with a Debian mirror, then run pulumi up again."
 printf 'architecture: %s\ncreation_date: %s\n' "$(uname -m)" "$(date +%s)" >"$work/metadata.yaml"
