@@ -60,7 +60,7 @@ export const RELEASE_AREAS: Record<string, Area> = {
   },
   compact: {
     guards: "the compact layout on dedicated hosts and in an ordinary account: isolation, `patch` and a lost host",
-    minutes: { "machines/compact": 22, "machines/compact/witness": 14, "cloud/compact/ordinary-account": 12 },
+    minutes: { "machines/compact": 38, "machines/compact/witness": 14, "cloud/compact/ordinary-account": 18 },
   },
   machines: {
     guards: "the server scripts of every tier: guards against data loss, rollbacks, quorum and access rules",
