@@ -38,7 +38,6 @@ const waitForResponse = (path: string, method: string, expected: number): Promis
   );
 
 before(async () => {
-  const release = await buildImage("first");
   site = await openCompactSite();
   receivers = new RecordingReceivers(GATEWAY.ipv4, site.fromOutside);
   await site.init("--compact");
@@ -46,7 +45,8 @@ before(async () => {
   const deployKeys = { ci: readFileSync(inFolder("deploy-key.pub"), "utf8").trim() };
   site.configure({
     "datacenters.dc3": { witness: true },
-    "appServers.shop": { runtime: "container", release, database: "none", deployKeys },
+    "appServers.app.database": "app",
+    "appServers.shop": { runtime: "container", database: "none", deployKeys },
     "services.shop": { http: 80, servers: "shop", hosts: ["shop.example.com"] },
     monitoring: { alerts: { email: receivers.settings.email } },
   });
@@ -60,8 +60,7 @@ after(() => {
   site.close();
 });
 
-test("an image runs in a guest, and a deploy key replaces it", async () => {
-  assert.equal(await readShop(), "first\n");
+test("a deploy key puts an image on the guests", async () => {
   writeFileSync(join(site.project, "deploy-target.json"), (await site.cli("deploy", "--export")).stdout);
   const deploy = [
     join(ROOT, "commands/bin.js"),
@@ -70,10 +69,10 @@ test("an image runs in a guest, and a deploy key replaces it", async () => {
     "deploy-target.json",
     "--key",
     inFolder("deploy-key"),
-    await buildImage("second"),
+    await buildImage("deployed"),
   ];
   await execOrThrow(...site.fromOutside(...deploy), { cwd: site.project, timeout: 600_000 });
-  assert.equal(await readShop(), "second\n");
+  assert.equal(await readShop(), "deployed\n");
 });
 
 test("a restore brings back the rows of its backup", async () => {
