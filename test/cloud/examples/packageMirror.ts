@@ -22,7 +22,11 @@ export function getMirrorUrl(folder: string, host = CLIENT.ipv4): string {
  * @param host the mirror's name or address in the servers' apt sources
  * @param address the client namespace's address at which the servers reach it
  */
-export async function startPackageMirror(aptArchive: string, host = CLIENT.ipv4, address = CLIENT.ipv4): Promise<{ close: () => void }> {
+export async function startPackageMirror(
+  aptArchive: string,
+  host = CLIENT.ipv4,
+  address = CLIENT.ipv4,
+): Promise<{ close: () => void }> {
   const serve = ["python3", "-m", "http.server", "--bind", address, "--directory", DOWNLOADS, `${PORT}`];
   const server = spawn(...buildLabClientCommand("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });
   server.unref();

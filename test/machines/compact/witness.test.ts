@@ -61,7 +61,10 @@ after(() => {
 });
 
 test("a deploy key puts an image on the guests", async () => {
-  writeFileSync(join(site.project, "deploy-target.json"), (await site.cli("deploy", "--export")).stdout);
+  writeFileSync(
+    join(site.project, "deploy-target.json"),
+    (await site.cli("deploy", "--export", "--group", "shop")).stdout,
+  );
   const deploy = [
     join(ROOT, "commands/bin.js"),
     "deploy",

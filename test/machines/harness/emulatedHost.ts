@@ -16,7 +16,8 @@ const EMULATION_PARAMETERS =
   "norandmaps mitigations=off init_on_alloc=0 audit=0 cryptomgr.notests no_timer_check tsc=reliable clearcpuid=cx16";
 
 /** sshd generates its own keys on a first boot. Its socket unit, which Debian leaves off, would be enabled too. */
-const WITHOUT_CLOUD_INIT = "cloud-init=disabled systemd.condition_first_boot=1 systemd.firstboot=off systemd.mask=ssh.socket";
+const WITHOUT_CLOUD_INIT =
+  "cloud-init=disabled systemd.condition_first_boot=1 systemd.firstboot=off systemd.mask=ssh.socket";
 
 /** Debian 13 with its own kernel, under QEMU. It has no network but the test's SSH connection. */
 export class EmulatedHost {
