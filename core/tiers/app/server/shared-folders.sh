@@ -18,7 +18,7 @@ shared_packages() { [ ! -e "$INCOMING/files$SHARED_FOLDERS_FILE" ] || { echo rsy
 # Queries systemd, because any access to the mount point blocks while the NFS server is down.
 is_shared_mount_missing() {
     [ -e $SHARED_FOLDERS_FILE ] || return 1
-    if is_mounted_by_host; then ! grep -q " $SHARED_MOUNT_POINT nfs" /proc/mounts; else ! systemctl -q is-active $SHARED_UNIT.mount; fi
+    ! if is_mounted_by_host; then grep -q " $SHARED_MOUNT_POINT nfs" /proc/mounts; else systemctl -q is-active $SHARED_UNIT.mount; fi
 }
 
 # In the compact layout, the mount point is a folder of the host, which mounts the export on top of it.

@@ -81,7 +81,7 @@ reserve_space_for_root() {
 # In a cloud, the guest takes over a Neutron port of the host. On a dedicated host, it shares an interface.
 add_external_interface() {
     if [ -n "${PORT_MAC-}" ]; then
-        set -- nictype=physical parent="$(grep -lixF "$PORT_MAC" /sys/class/net/*/address | cut -d / -f 5)" mtu="$PORT_MTU"
+        set -- nictype=physical parent="$(grep -lixF "$PORT_MAC" /sys/class/net/*/address | cut -d / -f 5)" mtu="${PORT_MTU:?}"
     else
         set -- nictype=macvlan hwaddr="$EXTERNAL_MAC" parent="${PARENT:-$(ip -o route get "$EXTERNAL_GATEWAY" | sed 's/.* dev \([^ ]*\).*/\1/')}"
     fi
