@@ -8,14 +8,15 @@ export const HOST_IMAGE = "debian-13-bare";
 
 /**
  * What a host lacks when it is a container itself: a kernel with WireGuard, device nodes, and a writable memory cgroup.
- * The mirror's Incus depends on this package. A virtual machine uses its own kernel's.
+ * The mirror's Incus depends on this package. A virtual machine gets it too, but keeps its kernel's WireGuard.
  */
 const BUILD_CONTAINER_SUPPORT = String.raw`
 mkdir -p support/{DEBIAN,etc/systemd/system/{lxcfs,ha-cluster-host}.service.d}
 printf '%s\n' 'Package: host-in-container' 'Version: 1' 'Architecture: all' 'Depends: wireguard-go' \
   'Maintainer: ha-cluster' 'Description: lets a container be a host' >support/DEBIAN/control
 printf '[Unit]\nConditionVirtualization=\n' >support/etc/systemd/system/lxcfs.service.d/container.conf
-# The kernel's WireGuard does not queue for the CPU behind the guests, and wireguard-go would.
+# With three hosts on two cores, wireguard-go stalls at normal priority. This may be kinder than the kernel's WireGuard,
+# whose workers compete with the guests.
 printf '[Service]\nNice=-20\n' >support/etc/systemd/system/ha-cluster-host.service.d/container.conf
 cat >support/etc/systemd/system/host-in-container.service <<'END'
 [Unit]
