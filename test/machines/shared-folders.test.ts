@@ -156,14 +156,27 @@ test("an export of the operator's is refused until the application can write to 
   assert.equal(await app.output("grep -c ' /mnt ' /proc/1/mounts || :"), "0");
 });
 
-test("Tomcat serves shared files, even if the release does not contain the folder", async () => {
-  const node = { ...withRuntime(THIRD, "java"), shared };
+test("Tomcat serves shared files, even if the release does not contain the folder, and runs no uploaded page", async () => {
+  const node = { ...withRuntime(THIRD, "java"), shared, writable: ["tmp.d"] };
   const third = await boot("app3", node);
   await allowSampleApp(third);
   assertDone(await push(node, third));
   await third.output(`echo stored >${STORED}/file.txt && mkdir /srv/app/releases/empty &&
-touch /srv/app/releases/empty/healthz && /opt/ha-cluster/switch-release.sh empty`);
+cd /srv/app/releases/empty && touch healthz && ln -s data/uploads media && echo '<%= 6 * 7 %>' >own.jsp &&
+/opt/ha-cluster/switch-release.sh empty && for name in ${STORED}/index.jsp ${STORED}/a.jspx tmp.d/a.jsp; do cp own.jsp $name; done`);
   assert.equal(await requestApp(third, node, "/data/uploads/file.txt"), "stored");
+  assert.equal(await requestApp(third, node, "/own.jsp"), "42");
+  for (const path of [
+    "data/uploads/index.jsp",
+    "data/uploads/",
+    "data/uploads/a.jspx",
+    "data/%75ploads;a/index.js%70;b.png",
+    "media/index.jsp",
+    "tmp.d/a.jsp",
+  ]) {
+    const curl = `curl -s -o /dev/null -w '%{http_code}' 'http://${node.internal}:${node.port}/${path}'`;
+    assert.equal(await third.output(curl), "403", path);
+  }
 });
 
 /** Returns a shell in a temporary folder. Its command `copy RELEASE` copies RELEASE/up to storage/up. */

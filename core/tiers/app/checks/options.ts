@@ -31,6 +31,7 @@ export function* checkAppOptions(name: string, group: Group): Generator<Problem>
     checkRuntimeSupport,
     checkImageKeys,
     checkPublishedFolder,
+    checkSharedDocumentRoot,
     checkPaths,
     checkAssetFolders,
     checkSmtp,
@@ -144,6 +145,20 @@ function* checkPublishedFolder(group: Group): Generator<GroupProblem> {
       cause: "is missing, so the site's sources and dependencies would be public",
       hint: "set it to the folder that the build writes, such as `dist`, or to `.` to publish the whole release",
     };
+}
+
+/** PHP runs the scripts in its document root, and could not tell the release's from a visitor's on the shared storage. */
+function* checkSharedDocumentRoot({ runtime, documentRoot, shared = [] }: Group): Generator<GroupProblem> {
+  if (runtime !== "php") return;
+  for (const root of documentRoot === undefined ? ["public", "web"] : [documentRoot]) {
+    const folder = findEnclosingFolder(root, shared);
+    if (folder !== undefined)
+      yield {
+        key: ["shared", shared.indexOf(folder)],
+        cause: `${documentRoot === undefined ? "may be" : "contains"} the document root, where every uploaded script would run`,
+        hint: `share only the folders with uploads, such as ${root}/uploads, or set \`documentRoot\` to another folder`,
+      };
+  }
 }
 
 function* checkPaths(group: Group): Generator<GroupProblem> {

@@ -1,4 +1,5 @@
-import { file } from "../../../base/file.ts";
+import { type ConfigFile, file } from "../../../base/file.ts";
+import { normalizeReleasePath } from "../options.ts";
 import { MAX_HEADER_COUNT } from "../proxy/proxySettings.ts";
 import {
   CURRENT_RELEASE_SYMLINK,
@@ -9,7 +10,8 @@ import {
   type RuntimeSettings,
 } from "../runtime.ts";
 
-const TOMCAT_CONFIG = "/etc/app/tomcat.xml";
+const CONFIG_FOLDER = "/etc/app";
+const TOMCAT_CONFIG = `${CONFIG_FOLDER}/tomcat.xml`;
 const TOMCAT_BIN = "/usr/share/tomcat10/bin";
 /** Tomcat's working directory for uploads and compiled pages. It is on disk because /run is small and systemd depends on it. */
 const CATALINA_BASE = "/var/cache/app";
@@ -40,7 +42,7 @@ KillMode=mixed
 `,
   },
   planCustomService: planJarService,
-  renderConfigFiles: (settings) => [file(TOMCAT_CONFIG, renderTomcatConfig(settings))],
+  renderConfigFiles: (settings) => [file(TOMCAT_CONFIG, renderTomcatConfig(settings)), ...renderUploadGuard(settings)],
   cacheDirectory: CATALINA_BASE,
   heldPackages: ["^tomcat", "^openjdk-", "^lib.*-java$"],
   sampleAppFiles: ["index.jsp", "WEB-INF/web.xml"],
@@ -63,10 +65,32 @@ ${renderExecStartInRelease(`java -XX:MaxRAMPercentage=50 -Djava.io.tmpdir=\${TMP
 }
 
 /**
+ * Renders the rule that refuses pages in shared and writable folders, where a visitor may have put them. The servlet
+ * path includes a welcome file, and `SCRIPT_FILENAME` has its symlinks resolved.
+ */
+function renderUploadGuard({ shared = [], writable = [] }: RuntimeSettings): ConfigFile[] {
+  const folders = [...shared, ...writable].map((folder) => RegExp.escape(normalizeReleasePath(folder)));
+  if (folders.length === 0) return [];
+  const rule = String.raw`RewriteCond %{SERVLET_PATH} .*\.jspx?
+RewriteCond %{SCRIPT_FILENAME} /srv/(app_shared|app/releases/[^/]+)/(${folders.join("|")})/.*
+RewriteRule .* - [F]
+`;
+  return [file(`${CONFIG_FOLDER}/rewrite.config`, rule)];
+}
+
+/**
  * Renders Tomcat's configuration. Tomcat trusts forwarded client headers, because the firewall (/etc/nftables.conf)
  * admits only the load balancers. Without `txBufSize`, the kernel buffers megabytes for each slow download.
  */
-function renderTomcatConfig({ capacity, shared, maxHeaderSize }: RuntimeSettings): string {
+function renderTomcatConfig(settings: RuntimeSettings): string {
+  const { capacity, shared, maxHeaderSize } = settings;
+  const [guardFolder, guardValve] =
+    renderUploadGuard(settings).length > 0
+      ? [
+          ` xmlBase="${CONFIG_FOLDER}"`,
+          '\n        <Valve className="org.apache.catalina.valves.rewrite.RewriteValve" />',
+        ]
+      : ["", ""];
   const threads = capacity.isAutoSized ? "${ha.workers}" : capacity.threads;
   const headerLimit = maxHeaderSize === undefined ? "" : ` maxHttpHeaderSize="${maxHeaderSize}"`;
   // Shared folders are symlinks, which Tomcat does not follow by default.
@@ -76,9 +100,9 @@ function renderTomcatConfig({ capacity, shared, maxHeaderSize }: RuntimeSettings
   <Service name="app">
     <Connector address="\${listen.address}" port="\${listen.port}" maxThreads="${threads}" acceptCount="4096" socket.txBufSize="131072" maxPostSize="-1" maxHeaderCount="${MAX_HEADER_COUNT}"${headerLimit} />
     <Engine name="app" defaultHost="app">
-      <Host name="app" appBase="${CATALINA_BASE}/none" autoDeploy="false" deployOnStartup="false">
+      <Host name="app" appBase="${CATALINA_BASE}/none" autoDeploy="false" deployOnStartup="false"${guardFolder}>
         <Valve className="org.apache.catalina.valves.RemoteIpValve" internalProxies=".*" remoteIpHeader="X-Real-IP" protocolHeader="X-Forwarded-Proto" />
-        <Valve className="org.apache.catalina.valves.ErrorReportValve" showReport="false" showServerInfo="false" />
+        <Valve className="org.apache.catalina.valves.ErrorReportValve" showReport="false" showServerInfo="false" />${guardValve}
         <Context path="" docBase="\${release}">
           <!-- Tag libraries are looked for in the release alone: Tomcat's own jars have none, and cost seconds. -->
           <JarScanner scanClassPath="false" />${resources}

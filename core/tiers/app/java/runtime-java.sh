@@ -4,7 +4,7 @@ set -eu
 
 java_packages() { printf '%s\n' tomcat10 "$(app_database_driver libmariadb-java libpostgresql-jdbc-java)"; }
 
-java_config_files() { echo /etc/app/tomcat.xml; }
+java_config_files() { echo /etc/app/tomcat.xml /etc/app/rewrite.config; }
 
 # Checks the XML syntax, because Tomcat falls back to its defaults if it cannot parse the file.
 java_validate_config() { validate_with_command python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"; }

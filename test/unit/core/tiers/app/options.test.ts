@@ -31,6 +31,8 @@ const INVALID: [keys: RawStack, key: string, cause: RegExp][] = [
   [{ assets: ["../build"] }, "assets", /inside the release/],
   [{ assets: ["var/build"], writable: ["var"] }, "assets", /can write to/],
   [{ documentRoot: "public" }, "documentRoot", /not supported with runtime python/],
+  [{ runtime: "php", shared: ["uploads", "public/"] }, "shared[1]", /document root/],
+  [{ runtime: "php", shared: ["site"], documentRoot: "site/www" }, "shared[0]", /document root/],
   [{ runtime: "php", documentRoot: "/var/www" }, "documentRoot", /inside the release/],
   [{ runtime: "php", smtp: { ...SMTP, host: "smtp.example.com:25" } }, "smtp.host", /without a port/],
   [{ runtime: "php", smtp: { ...SMTP, user: "shop" } }, "smtp.user", /no password/],
