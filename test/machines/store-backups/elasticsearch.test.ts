@@ -132,6 +132,30 @@ test("a backup has the vectors that 9 leaves out of _source, and a restore notic
   }
 });
 
+test("a restore brings back templates and pipelines, and leaves a live data stream unchanged", async () => {
+  const definitions = {
+    "_ingest/pipeline/tidy": { description: "Zoë", processors: [] },
+    "_template/legacy": { index_patterns: ["old-*"], settings: { number_of_shards: 2 } },
+    "_component_template/counted": { template: { mappings: { properties: { n: { type: "long" } } } } },
+    "_index_template/events": { index_patterns: ["events"], composed_of: ["counted"], data_stream: {}, priority: 7 },
+  };
+  const paths = Object.keys(definitions);
+  const read = () => Promise.all(paths.map((path) => requestOk(`GET /${path}?filter_path=-**.*_date_millis`)));
+  for (const [path, body] of Object.entries(definitions)) await requestOk(`PUT /${path}`, body);
+  await requestOk("POST /events/_doc", { "@timestamp": 1, n: 1 });
+  const [before, id] = [await read(), parseBackupId(await takeBackup())];
+  await requestOk("POST /events/_doc?refresh=true", { "@timestamp": 2, n: 2 });
+  await requestOk(`PUT /${paths[2]}`, { template: {} });
+  for (const path of paths.slice(0, 2)) await requestOk(`DELETE /${path}`);
+  // The scratch instance lacks the stream, like a cluster that has lost it.
+  const checked = await runBackupCommand(requireNodeWithRole("taker", await nodes()), `check ${id}`);
+  assert.match(checked, /^ +1 documents +\w{16} +ds-events-/m);
+  assert.doesNotMatch((await restore(id)) + checked, /WARNING/);
+  await store().waitForWriter();
+  assert.deepEqual(await read(), before);
+  assert.match(await requestOk("GET /events,ds-*/_count?expand_wildcards=all"), /"count":2,/);
+});
+
 test("a backup reports indices that cannot be rebuilt from their documents, and a restore leaves them unchanged", async () => {
   await requestOk("PUT /partial", { mappings: { _source: { excludes: ["words"] } } });
   await requestOk("POST /none/_close");

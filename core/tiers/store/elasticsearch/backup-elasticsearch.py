@@ -2,6 +2,7 @@
 """backup-elasticsearch.py FUNCTION: what backup-store.sh asks. As root.
 
 A dump has for each index a line with its name, settings, mappings and aliases, then its documents as _bulk takes them, then an empty line.
+A data stream's index also names its `stream`. The last entry has no documents, only the `definitions` of templates, pipelines and policies.
 Not by its own snapshots, which need a file system or a bucket that all nodes share.
 """
 
@@ -104,26 +105,67 @@ def as_copy(index):
     return {**index, "name": PREFIX + index["name"], "aliases": {}, "settings": {**settings, "index.hidden": True}}
 
 
-def indices():
-    """The application's that can be made anew of their documents, and the names of its others."""
+def own_indices():
     there = ask("GET", "_resolve/index/*?expand_wildcards=all")["indices"]
     own = [each for each in there if not each.get("data_stream", each["name"]).startswith((".", "ilm-history-"))]
-    own = [each for each in own if each["name"] != "ha_cluster_drill" and not is_copy(each)]
+    return [each for each in own if each["name"] != "ha_cluster_drill" and not is_copy(each)]
+
+
+def has_source(mappings):
+    source = mappings.get("_source", {})
+    return source.keys() <= {"enabled"} and source.get("enabled", True)
+
+
+def indices():
+    """The application's that can be made anew of their documents, and the names of its others."""
+    own = own_indices()
     described = ask("GET", "*,-.*?expand_wildcards=open,hidden&flat_settings=true")
 
     def is_whole(each):
         if "data_stream" in each or "closed" in each["attributes"] or each["name"] not in described:
             return False
-        settings, source = described[each["name"]]["settings"], described[each["name"]]["mappings"].get("_source", {})
+        settings = described[each["name"]]["settings"]
         modes = {str(settings.get(f"index.{key}", "stored")).lower() for key in ("mode", "mapping.source.mode")}
-        return source.keys() <= {"enabled"} and source.get("enabled", True) and modes <= {"stored", "standard", "lookup", "vectordb_document"}
+        return has_source(described[each["name"]]["mappings"]) and modes <= {"stored", "standard", "lookup", "vectordb_document"}
 
     whole = {each["name"]: described[each["name"]] for each in own if is_whole(each)}
     return whole, {each.get("data_stream", each["name"]) for each in own if each["name"] not in whole}
 
 
+def stream_indices():
+    """The data streams' indices whose documents can be read, each with its stream's name."""
+    candidates = {each["name"]: each["data_stream"] for each in own_indices() if "data_stream" in each and "closed" not in each["attributes"]}
+    return {name: stream for name, stream in candidates.items() if has_source(ask("GET", f"{quote(name)}/_mapping")[name]["mappings"])}
+
+
 def omits():
-    print("\n".join(sorted(indices()[1])))
+    print("\n".join(sorted({each["name"] for each in own_indices()} - indices()[0].keys() - stream_indices().keys())))
+
+
+def definitions():
+    """The bodies to PUT for what the application has defined, each after what it can refer to."""
+    metadata = ask("GET", "_cluster/state/metadata?filter_path=metadata.index_lifecycle,metadata.ingest").get("metadata", {})
+    found = {
+        "_ilm/policy": {name: {"policy": each["policy"]} for name, each in metadata.get("index_lifecycle", {}).get("policies", {}).items()},
+        "_ingest/pipeline": {each["id"]: each["config"] for each in metadata.get("ingest", {}).get("pipeline", [])},
+        "_template": ask("GET", "_template"),
+        **{f"_{kind}": {each["name"]: each[kind] for each in ask("GET", f"_{kind}")[f"{kind}s"]} for kind in ("component_template", "index_template")},
+    }
+    return {
+        f"{kind}/{quote(name, safe='')}": {key: value for key, value in body.items() if not key.startswith(("created_date", "modified_date"))}
+        for kind, bodies in found.items()
+        for name, body in bodies.items()
+        if not name.startswith(".") and not body.get("policy", body).get("_meta", {}).get("managed")
+    }
+
+
+def define(bodies):
+    """One that conflicts with a newer one must not cost the documents."""
+    for path, body in bodies.items():
+        try:
+            ask("PUT", path, body)
+        except SystemExit as error:
+            print(f"WARNING: a definition was not restored: {error}")
 
 
 def documents(name):
@@ -155,6 +197,15 @@ def dump(_):
         sys.stdout.buffer.write(f"{written({'name': name, **described, 'aliases': at_first['aliases']})}\n".encode() + first)
         sys.stdout.buffer.writelines(its)
         sys.stdout.buffer.write(b"\n")
+    # An index without mappings holds any stream's documents, whatever its mode.
+    holder = {"settings": {"index.hidden": True, "index.version.created": "0"}, "mappings": {"enabled": False}, "aliases": {}}
+    for name, stream in sorted(stream_indices().items()):
+        # A stream that is created again reuses its indices' names.
+        created = ask("GET", f"{quote(name)}/_settings")[name]["settings"]["index"]["creation_date"]
+        sys.stdout.buffer.write(f"{written({'name': name.lstrip('.') + '-' + created, 'stream': stream, **holder})}\n".encode())
+        sys.stdout.buffer.writelines(documents(name))
+        sys.stdout.buffer.write(b"\n")
+    sys.stdout.buffer.write(f"{written({'definitions': definitions()})}\n\n".encode())
 
 
 def next_line():
@@ -162,22 +213,28 @@ def next_line():
     return line if line.endswith(b"\n") else sys.exit(NOT_WHOLE)
 
 
-def dumped():
+def dumped(on_definitions=len):
+    """A restore leaves a live data stream as it is, and a copy changes no definitions."""
+    live = set() if BESIDE else {each.get("data_stream") for each in own_indices()}
     for index in map(parse, iter(next_line, LAST_LINE)):
-        yield as_copy(index) if BESIDE else index, (action + next_line() for action in iter(next_line, b"\n"))
+        its = (action + next_line() for action in iter(next_line, b"\n"))
+        if "definitions" in index:
+            on_definitions({} if BESIDE else index["definitions"])
+        elif index.get("stream", "") not in live:
+            yield as_copy(index) if BESIDE else index, its
+        for _ in its:
+            pass
 
 
 def read():
     staying = indices()[1]
     templates = [each["index_template"] for each in ask("GET", "_index_template")["index_templates"]]
-    for index, its in dumped():
+    for index, _ in dumped():
         applying = [each for each in templates if any(fnmatchcase(index["name"], pattern) for pattern in each["index_patterns"])]
         if "data_stream" in max(applying, key=lambda each: each.get("priority", 0), default={}):
             sys.exit(f"cannot restore the index {index['name']}, because it matches a data stream template. Delete that template")
         for name in staying & {index["name"], *index["aliases"]}:
             sys.exit(f"the restore would replace {name}, which cannot be backed up first. Open it if it is a closed index, or delete it")
-        for _ in its:
-            pass
 
 
 def dismiss():
@@ -247,7 +304,7 @@ def create_sum(index):
 
 def load():
     is_version_8 = any(node["version"].startswith("8.") for node in ask("GET", "_nodes?filter_path=nodes.*.version")["nodes"].values())
-    for index, its in dumped():
+    for index, its in dumped(define):
         name, wanted = index["name"], create_sum(index)
         settings = {key: value for key, value in index["settings"].items() if not key.removeprefix("index.").startswith(NOT_COPIED)}
         # An index from 8.19 keeps its exact vectors in _source, as it does in a rolling upgrade.
@@ -262,6 +319,8 @@ def load():
                 sys.exit(f"{name}: {refused['items'][0]['index']['error']['reason']}")
         wanted.compare(name, documents(name))
         ask("PUT", f"{quote(name)}/_settings", later)
+        if "stream" in index:
+            print(f"{name} has documents of the data stream {index['stream']}. Copy them there with _reindex and op_type create")
 
 
 main(globals(), ValueError)

@@ -5,7 +5,7 @@ set -eu
 . "$HERE/backup-store.sh"
 
 # shellcheck disable=SC2034 # used by backup.sh
-OMITTED_MESSAGE='the backup omits these indices, which are closed, belong to a data stream or lack a complete _source'
+OMITTED_MESSAGE='the backup omits these indices, which are closed or lack a complete _source'
 
 # The live node rejects writes when free disk space falls below 5% or 100 GB, whichever is less. Reserve that too.
 RESERVED_DISK_KIB=$(df -Pk /var/lib | awk -v spare="$RESERVED_DISK_KIB" 'NR == 2 { printf "%d\n", spare + ($2 < 2^31 ? $2 : 2^31) / 20 }')
