@@ -94,6 +94,9 @@ export function registerBasicBackupTests(backupSite: () => BackupSite): void {
     const before = parseBackupId(output);
     await runBackupCommand(writer, `beside ${before}`);
     assert.equal(await backupSite().query("SELECT id FROM later", `app_${before}`), "7");
+    // The last row shows a trigger or a sequence.
+    const copiedRows = await backupSite().query(dialect.selectAll, `app_${before}`);
+    assert.equal(copiedRows.split("\n").at(-1), originalRows.split("\n").at(-1));
     await assert.rejects(runBackupCommand(writer, `beside ${before}`), /Database app_\w+ already exists/);
     assert.equal(await backupSite().query("SELECT COUNT(*) FROM orders"), `${ORDER_COUNT + 1}`);
   });

@@ -57,7 +57,7 @@ export function checkNewGroupDatabases(
     .map(({ name }) => ({
       path: formatKeyPath(["appServers", name, "database"]),
       cause: `is not set, so this new group would use and migrate the database ${APP_DATABASE_NAME}, which other groups may rely on`,
-      hint: `write \`database: ${name.replaceAll("-", "_")}\` for a database of its own, \`database: ${APP_DATABASE_NAME}\` for the built-in one, or \`database: ${NO_DATABASE}\``,
+      hint: `write \`database: ${name === APP_DATABASE_NAME ? "NAME" : name.replaceAll("-", "_")}\` for a database of its own, \`database: ${APP_DATABASE_NAME}\` for the built-in one, or \`database: ${NO_DATABASE}\``,
     }));
 }
 

@@ -5,7 +5,7 @@ set -eu
 . "$HERE/backup-sql.sh"
 . "$HERE/galera-history.sh"
 
-# Starts the section of a dump that a restored copy skips, because triggers and events may refer to the live database.
+# Starts the section of a dump that galera_adapt_to_copy changes.
 # Part of the backup format, so it must not change.
 TRIGGERS_SECTION_MARKER='-- ha-cluster: triggers and events'
 
@@ -148,6 +148,18 @@ galera_list_dump_omissions() {
     galera_admin_query "SELECT table_name FROM information_schema.tables WHERE table_schema = '$DATABASE' AND engine <> 'InnoDB'" 2>/dev/null || :
 }
 
+# A filter that removes the events, which could change the live database, and that database's name from each trigger's
+# name and table.
+galera_adapt_to_copy() {
+    perl -se 'while (<STDIN>) { print; last if $_ eq "$marker\n" }
+        $_ = join "", <STDIN>;
+        s{^/\*!50106 SET \@save_time_zone.*}{}ms;
+        $qualifier = qr/(?:[`"]?\Q$database\E[`"]?\s*\.\s*)?/;
+        s{(/\*!50003 TRIGGER\s+(?:IF\s+NOT\s+EXISTS\s+)?)$qualifier(.+?\sON\s+)$qualifier}{$1$2}gis;
+        print
+    ' -- -marker="$TRIGGERS_SECTION_MARKER" -database="$DATABASE"
+}
+
 # Raises max_allowed_packet, because a dumped row can be twice its original size. A session keeps the limit that it
 # started with, so the client resets the global limit as soon as it connects.
 galera_load_dump() {
@@ -155,7 +167,7 @@ galera_load_dump() {
     IFS= read -r header || :
     if [ "$header" = "$EXACT_VALUES_HEADER" ]; then rm -f "$ROUNDED_DUMP_MARKER"; else : >"$ROUNDED_DUMP_MARKER"; fi
     limit=$(galera_admin_query 'SELECT @@GLOBAL.max_allowed_packet; SET GLOBAL max_allowed_packet = 1073741824') || return 1
-    { printf '%s\n' "$header" && if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$TRIGGERS_SECTION_MARKER\$/,\$d"; fi; } |
+    { printf '%s\n' "$header" && if [ "$1" = "$DATABASE" ]; then cat; else galera_adapt_to_copy; fi; } |
         if grep -qs '^enforce_storage_engine ' "$GALERA_DYNAMIC_CONFIG"; then "$HERE/galera-innodb.sh"; else cat; fi |
         run_mariadb_client mariadb --binary-mode --skip-reconnect --init-command="SET GLOBAL max_allowed_packet = $limit" --skip-print-query-on-error "$1"
 }
