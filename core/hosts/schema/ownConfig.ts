@@ -22,7 +22,7 @@ export const ownConfigSchema = section(
       }),
     ipv6Ports: listOf(portSchema(443), "ports", "[80, 443]").optional().register(docs, {
       description: "A list of the ports that HAProxy opens on the IPv6 VIPs. Give the first port of a port range",
-      default: "every port that is open on the IPv4 VIP",
+      default: "every port of the IPv4 VIP; required to add IPv6 if there are others than 80 and 443",
       effect: "reload",
     }),
   },

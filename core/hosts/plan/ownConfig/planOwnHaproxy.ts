@@ -39,9 +39,9 @@ export function planOwnHaproxy(
   const openOnIpv6 = [...sections.filter(isEnabled).flatMap(listBinds), ...ipv6Binds].filter(
     ({ address }) => address === ANY_IPV6 || vips.some(({ ipv6 }) => ipv6 !== undefined && ipv6 === address),
   );
-  const portWarnings = ipv6Ports ? warnUnusedPorts(ipv6Ports, openOnIpv6) : warnExposedPorts(openOnIpv6);
+  const portWarnings = ipv6Ports ? warnUnusedPorts(ipv6Ports, openOnIpv6) : [];
   return {
-    unlistedPorts: ipv6Ports ? findUnlistedPorts(ipv6Ports, openOnIpv6) : [],
+    unlistedPorts: ipv6Ports ? findUnlistedPorts(ipv6Ports, openOnIpv6) : findExposedPorts(openOnIpv6),
     added: [...planRuntimeSocket(sections, release), ...ipv6Binds.map(toBindLine)],
     // A push looks for these listeners in the output of ss(8). Binds whose form in that output is unpredictable are
     // omitted. If the file uses `.if`, all binds are omitted, because only HAProxy can evaluate the condition.
@@ -173,7 +173,7 @@ function warnUnusedPorts(ipv6Ports: readonly number[], open: readonly OwnBind[])
     }));
 }
 
-function warnExposedPorts(ipv6Binds: readonly OwnBind[]): Problem[] {
+function findExposedPorts(ipv6Binds: readonly OwnBind[]): Problem[] {
   const ports = [...new Set(ipv6Binds.map((bind) => bind.ports))];
   if (ports.every((each) => each === "80" || each === "443")) return [];
   return [

@@ -99,9 +99,13 @@ describe("the operator's own configuration", () => {
       assert.deepEqual([refused, binds], [[], expected.map((rest) => IPV6_BIND + rest)]);
     });
 
-  test("ports other than 80 and 443 cause a warning until ipv6Ports selects them", () => {
+  test("ports other than 80 and 443 get no IPv6 until ipv6Ports selects them", () => {
     const haproxy = "listen a\nbind :80\nbind :8404\n";
-    assert.deepEqual(planWithIpv6(haproxy).warned, ["ownConfig.ipv6Ports"]);
+    const refused = checkFirstIpv6Ports(planWithIpv6(haproxy).plan!, { configs: {} });
+    assert.deepEqual(
+      refused.map(({ path }) => path),
+      ["ownConfig.ipv6Ports"],
+    );
     const { binds, warned } = planWithIpv6(haproxy, { ownConfig: { folder: "load-balancers", ipv6Ports: [80] } });
     assert.deepEqual([binds, warned], [[`${IPV6_BIND}:80 transparent`], []]);
   });
