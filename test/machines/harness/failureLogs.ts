@@ -4,7 +4,7 @@ import type { Machine } from "./machine.ts";
 /** Prints the VRRP state changes and systemd unit failures of the last two minutes. */
 const RECENT_EVENTS_SCRIPT = `journalctl -q -o short-precise --no-hostname --since -2min |
 grep -E 'Entering|checker.pl|VRRP_Script.*(failed|succeeded|timed)|Failed (to start|with result)|Dependency failed' |
-grep -vE '\\((EXTERN6|INTERN)\\)|run-u' | cut -c 8-19,23-130 | tail -n 20`;
+grep -vE '\\((EXTERN6|INTERN)\\)|run-[up][0-9]' | cut -c 8-19,23-130 | tail -n 20`;
 
 /**
  * Appends the machines' recent logs to the error of a failed test. The machines are deleted before anyone reads the

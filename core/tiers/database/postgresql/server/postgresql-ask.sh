@@ -139,7 +139,8 @@ etcd_get() {
     if [ "$(etcd_scheme "$1")" = http ]; then
         "$HERE/ask.sh" http "$@" 2>/dev/null
     else
-        curl -qfs --noproxy '*' --max-time "$4" --cacert $PGSSLROOTCERT --cert $PGSSLCERT "https://$1:$2$3" || return 1
+        # The peer port offers HTTP/2, but doesn't speak it.
+        curl -qfs --http1.1 --noproxy '*' --max-time "$4" --cacert $PGSSLROOTCERT --cert $PGSSLCERT "https://$1:$2$3" || return 1
     fi
 }
 
