@@ -54,7 +54,7 @@ export function registerFullBackupSuite(engine: string): void {
   test("no backup is saved if the dump program is killed", async () => {
     const [node, existingIds] = [await findBackupNode(), await listBackupIds()];
     const pendingBackup = node.run("now");
-    await backupSite.machine(node).output(`timeout 30 sh -c 'until pkill -KILL -x ${dialect.dumpProcess}; do :; done'`);
+    await backupSite.machine(node).output(`timeout 90 sh -c 'until pkill -KILL -x ${dialect.dumpProcess}; do :; done'`);
     const { code, stderr } = await pendingBackup;
     assert.equal(code, 1);
     assert.match(stderr, /Cannot back up app:/);

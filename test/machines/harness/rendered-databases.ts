@@ -3,7 +3,6 @@ import { onDemandScriptPath } from "../../../core/push/readNodeFiles.ts";
 import type { DatabaseNodeStatus } from "../../../core/tiers/database/engine.ts";
 import { SSH_FAILURE_EXIT_CODE } from "../../../clients/ssh/sshClient.ts";
 import { SHOW_BACKENDS_COMMAND, buildShowDatabaseWriterCommand } from "../../../clients/ssh/balancers/haproxyStats.ts";
-import { until } from "../../../clients/process/poll.ts";
 import {
   createPlan,
   type Plan,
@@ -32,6 +31,7 @@ import type { Machine } from "./machine.ts";
 import { testNetworkSpec } from "./rendered.ts";
 import type { ShellResult } from "./shell.ts";
 import type { Site } from "./site.ts";
+import { waitForChecks } from "./waitForChecks.ts";
 
 export const PASSWORD = "TheFirstPasswordOfTheTests";
 
@@ -177,18 +177,17 @@ export class TestDatabaseCluster {
     const names = this.nodes.map(({ hostname }) => hostname);
     const databases = serving.filter((index) => this.nodes[index]!.role === "database");
     const count = getDatabaseEngine(this).writerSelection === "elected" ? 1 : databases.length;
-    const observe = async (): Promise<string[]> => {
-      const healthResults = await Promise.all(
-        serving.map((index) => this.servers[index]!.patch(this.nodes[index]!.role, "serves")),
-      );
-      const up = `${SHOW_BACKENDS_COMMAND} | awk '$1 != "${READERS_BACKEND}" && $2 != "BACKEND" && / UP$/ { print $2 }'`;
-      const output =
-        healthResults.map(({ text }) => text).join("") + ((await this.findHealthProblem?.(databases)) ?? "");
-      return (output + (await this.balancer.output(up))).split("\n");
+    let up: string[] = [];
+    const checkBalancer = async (): Promise<string> => {
+      const listUp = `${SHOW_BACKENDS_COMMAND} | awk '$1 != "${READERS_BACKEND}" && $2 != "BACKEND" && / UP$/ { print $2 }'`;
+      up = (await this.balancer.output(listUp)).split("\n");
+      return up.length === count && up.every((each) => names.includes(each)) ? "" : `UP in HAProxy: ${up.join()}`;
     };
-    const isHealthy = (output: string[]): boolean =>
-      output.length === count && output.every((each) => names.includes(each));
-    const up = await until("one writer and healthy peers", observe, isHealthy, { seconds: 120, intervalMs: 1000 });
+    const checks = serving.map(
+      (index) => async () => (await this.servers[index]!.patch(this.nodes[index]!.role, "serves")).text,
+    );
+    const checkEngine = async () => (await this.findHealthProblem?.(databases)) ?? "";
+    await waitForChecks("one writer and healthy peers", [checkBalancer, ...checks, checkEngine], 120);
     const recorded = await this.balancer.output(buildShowDatabaseWriterCommand(databaseBackendOf(this)));
     return names.indexOf(up.includes(recorded) ? recorded : up[0]!);
   }

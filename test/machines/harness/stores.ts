@@ -22,6 +22,7 @@ import type { Machine } from "./machine.ts";
 import { testNetworkSpec } from "./rendered.ts";
 import type { ShellResult } from "./shell.ts";
 import type { Site } from "./site.ts";
+import { waitForChecks } from "./waitForChecks.ts";
 import type { BackupSecrets } from "../../../core/tiers/backup/backup.ts";
 
 export const TEST_SECRETS = new DerivedSecrets("of the tests");
@@ -134,20 +135,16 @@ export class StoreServers {
   async waitForWriter(serving = this.servers): Promise<number> {
     const names = this.planned.stores.map(({ hostname }) => hostname);
     const expectedUp = getStoreDefinition(this.name).serversPassingCheck === "writer" ? 1 : serving.length;
-    const observe = async (): Promise<string[]> => {
-      const healthResults = await Promise.all(serving.map((each) => each.patch("store", "serves")));
-      const up = `${SHOW_BACKENDS_COMMAND} | awk '$2 != "BACKEND" && / UP$/ { print $2 }'`;
-      return (healthResults.map(({ text }) => text).join("") + (await this.balancer.output(up))).split("\n");
+    let up: string[] = [];
+    const checkBalancer = async (): Promise<string> => {
+      const listUp = `${SHOW_BACKENDS_COMMAND} | awk '$2 != "BACKEND" && / UP$/ { print $2 }'`;
+      up = (await this.balancer.output(listUp)).split("\n");
+      const isExpected = up.length >= expectedUp && (expectedUp > 1 || up.length === 1);
+      return isExpected && up.every((each) => names.includes(each)) ? "" : `UP in HAProxy: ${up.join()}`;
     };
-    const isHealthy = (lines: string[]): boolean =>
-      lines.length >= expectedUp &&
-      (expectedUp > 1 || lines.length === 1) &&
-      lines.every((each) => names.includes(each));
-    const [first] = await until("all servers to be healthy, and HAProxy to report it", observe, isHealthy, {
-      seconds: 180,
-      intervalMs: 1000,
-    });
-    return names.indexOf(first!);
+    const checks = serving.map((each) => async () => (await each.patch("store", "serves")).text);
+    await waitForChecks("all servers to be healthy, and HAProxy to report it", [checkBalancer, ...checks], 180);
+    return names.indexOf(up[0]!);
   }
 
   /** Promotes one server to run without quorum, declaring the servers in `lost` as permanently lost. */
