@@ -13,6 +13,7 @@ import {
   selectableSuite,
   unitSuite,
 } from "./suites.ts";
+import { hasIdleCpu } from "./support/runner/hasIdleCpu.ts";
 import { PartInputs } from "./support/runner/inputs.ts";
 import { SavedResults } from "./support/runner/results.ts";
 import { estimateSuiteMinutes, filterSuite, listParts, runSuite, type Suite } from "./support/runner/runSuite.ts";
@@ -27,7 +28,7 @@ const USAGE = `test/run.sh [--unit | --integration | --ci | --release | --long] 
   --list          show which parts are outstanding, without running them
   --[no-]resume   skip the parts that have passed with the current code; the default for --release and --long
   --minutes N     start no part that would end after N minutes, and exit with 3 if any is left
-  --parallel N    how many machine tests of --release and --long run at a time (default: 5)
+  --parallel N    how many machine tests of --release and --long may run at a time (default: 5)
   NAME            only the area of that name, or else the parts whose names contain it`;
 
 const saved = new SavedResults(join(ROOT, "test-results", "parts"), new PartInputs(ROOT));
@@ -78,6 +79,7 @@ async function main(): Promise<number> {
     isResumed: values.resume ?? hasAreas,
     maxMinutes,
     emptyLabProject: removeLeftovers,
+    hasIdleCpu,
     print: (text) => process.stdout.write(text),
   });
   const hasFailed = results.some(({ counts }) => counts.failed > 0);

@@ -211,9 +211,9 @@ function areaParts(areas: Record<string, Area>): SuitePart[] {
 
 const usesCloud = ({ cluster }: SuitePart): boolean => cluster !== undefined;
 
-/** @param parallel how many machine tests run at a time. They mostly wait. */
+/** @param parallel how many machine tests may run at a time */
 function machineQueue(parts: SuitePart[], parallel: number): PartQueue {
-  return { parts: parts.filter((part) => !usesCloud(part)), concurrency: parallel };
+  return { parts: parts.filter((part) => !usesCloud(part)), concurrency: parallel, waitsForIdleCpu: true };
 }
 
 /** `npm run test:release`: the journeys one after another, and then everything else side by side. */

@@ -5,6 +5,11 @@ import { hasPassed, type PartResult, type SavedResults } from "./results.ts";
 export interface PartQueue {
   parts: SuitePart[];
   concurrency?: number;
+  /**
+   * Whether a third part and further ones start only while the CPU has idle time. Clusters that wait for the CPU keep
+   * polling, so too many of them finish later than a few would, and time out.
+   */
+  waitsForIdleCpu?: boolean;
   /** Whether the following stages may start while this queue is still running. */
   isBackground?: boolean;
 }
@@ -19,6 +24,7 @@ export interface SuiteRunOptions {
   /** No part starts that is expected to end after this many minutes, except the first. */
   maxMinutes?: number;
   emptyLabProject: () => Promise<void>;
+  hasIdleCpu: () => Promise<boolean>;
   print: (text: string) => void;
 }
 
@@ -45,7 +51,7 @@ export function estimateSuiteMinutes(suite: Suite, saved: SavedResults): number 
 
 /** Runs a suite, and saves each part's result as soon as it is known. Omits the parts for which there was no time. */
 export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<PartResult[]> {
-  const { saved, isResumed, maxMinutes = Infinity, emptyLabProject, print } = options;
+  const { saved, isResumed, maxMinutes = Infinity, emptyLabProject, hasIdleCpu, print } = options;
   const deadline = Date.now() + maxMinutes * 60_000;
   const expectedMinutes = new Map(listParts(suite).map((part) => [part, saved.estimateMinutes(part)]));
   const results = new Map<string, PartResult>();
@@ -99,6 +105,13 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     return index < 0 ? undefined : parts.splice(index, 1)[0];
   };
 
+  /** The workers take turns, so that each one's measurement includes the part that the previous one started. */
+  let turn = Promise.resolve();
+  const waitForIdleCpu = ({ parts }: PartQueue): Promise<void> =>
+    (turn = turn.then(async () => {
+      while (parts.length > 0) if (await hasIdleCpu()) return;
+    }));
+
   const background: Promise<void>[] = [];
   const remaining = filterSuite(suite, ({ name }) => !results.has(name));
   // Even an idle cluster takes CPU time from the other tests, so one that no part will use is removed early.
@@ -110,8 +123,14 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     if (typeof lab === "object" && !listParts([stage]).some(usesCluster)) await emptyLab();
     const workers = stage.flatMap((queue) => queue.parts.slice(0, queue.concurrency ?? 1).map(() => queue));
     const foreground = workers.filter(({ isBackground }) => !isBackground);
-    const runQueue = async (queue: PartQueue): Promise<void> => {
-      for (let part; (part = takeNextPart(queue));) await run(part, !queue.isBackground && foreground.length === 1);
+    const runQueue = async (queue: PartQueue, worker: number, all: PartQueue[]): Promise<void> => {
+      const isExtra = queue.waitsForIdleCpu && worker >= all.indexOf(queue) + 2;
+      for (;;) {
+        if (isExtra) await waitForIdleCpu(queue);
+        const part = takeNextPart(queue);
+        if (!part) return;
+        await run(part, !queue.isBackground && foreground.length === 1);
+      }
     };
     background.push(...workers.filter(({ isBackground }) => isBackground).map(runQueue));
     await Promise.all(foreground.map(runQueue));

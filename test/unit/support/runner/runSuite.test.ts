@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, readdirSync, readFileSync, writeFileSync, mkdirSync } from "node:fs";
 import { join, resolve, dirname } from "node:path";
 import { test, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { ROOT } from "../../../../dev/harness/lab/paths.ts";
 import { longSuite, selectableSuite, releaseSuite } from "../../../suites.ts";
 import { temporaryFolder } from "../../../support/folder.ts";
@@ -35,6 +36,7 @@ function setUp(t: TestContext) {
       saved,
       isResumed: true,
       emptyLabProject,
+      hasIdleCpu: () => Promise.resolve(true),
       print: () => undefined,
       ...options,
     });
@@ -51,6 +53,22 @@ test("a resumed run repeats only the parts that failed or never ran, and reports
   const fixed = [part("a", 0), part("b", 0), part("c", 0)];
   assert.deepEqual(await run(fixed, true), ["b c", [0, 0, 0]]);
   assert.deepEqual(await run(fixed), ["a b c", [0, 0, 0]]);
+});
+
+test("a third part starts beside two others only if the CPU has idle time", async (t) => {
+  const { part, runStages, log } = setUp(t);
+  const waitForThird = (seconds: number): SuitePart["command"] => {
+    return ["timeout", `${seconds}`, "sh", "-c", `until grep -q c '${log}'; do sleep 0.05; done`];
+  };
+  for (const [isIdle, seconds] of [
+    [true, 60],
+    [false, 0.5],
+  ] as const) {
+    const parts = [...["a", "b"].map((name) => part(name, 0, { command: waitForThird(seconds) })), part("c", 0)];
+    const options = { isResumed: false, hasIdleCpu: () => sleep(10, isIdle) };
+    const [, failures] = await runStages([[{ parts, concurrency: 3, waitsForIdleCpu: true }]], options);
+    assert.equal((failures as number[]).includes(1), !isIdle);
+  }
 });
 
 test("a result counts only while the source and the tests that it ran are unchanged", async (t) => {
