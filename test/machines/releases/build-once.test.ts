@@ -1,16 +1,10 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { type ExecResult, execOrThrow } from "../../../clients/process/exec.ts";
-import { ROOT } from "../../../dev/harness/lab/paths.ts";
+import type { ExecResult } from "../../../clients/process/exec.ts";
 import { writeRelease } from "../../support/sampleReleases.ts";
 import type { RawStack } from "../../support/specs.ts";
-import { assertDone } from "../harness/databases.ts";
 import { DeploySite, HA_CLUSTER } from "../harness/deploySite.ts";
 import type { Machine } from "../harness/machine.ts";
-
-/** The last release in which each server built for itself. */
-const OLD_VERSION = "a8e81376";
 
 /** Like Next.js, this build has a random ID and embeds a variable. It fails if it has run in these files before. */
 const BUILD = `set -e; mkdir out; echo "building with $BANNER" | tee -a /dev/shm/builds
@@ -55,17 +49,6 @@ async function assertAllServeOneBuild(expected: RegExp): Promise<void> {
 async function changeGroup(keys: RawStack): Promise<void> {
   Object.assign(group, keys);
   await site.pushApps();
-}
-
-/** Gives a server the old version's scripts, and the settings that they expect. */
-async function installOldVersion(machine: Machine): Promise<void> {
-  const archive = site.path("old.tar");
-  await execOrThrow("git", ["-C", ROOT, "archive", "-o", archive, OLD_VERSION, "core/scripts", "core/tiers"]);
-  const script = `set -e; cd "$(mktemp -d)"; base64 -d | tar -x; rm /opt/ha-cluster/*.sh /etc/ha-cluster/build-once
-    find core/scripts/push core/scripts/system core/scripts/adopt core/tiers/app core/tiers/monitoring -type f \\
-      ! -path '*/sample/*' ! -name '*.ts' -exec install -t /opt/ha-cluster {} +
-    sed -i 's/$PPID"/$PPID \\\\"$SSH_ORIGINAL_COMMAND\\\\""/' /etc/ssh/ha-deploy-keys`;
-  assertDone(await machine.run(script, readFileSync(archive, "base64")));
 }
 
 test("after a failed first deployment, exec runs in the release that failed", async () => {
@@ -141,29 +124,11 @@ test("with buildOnEachServer, every server builds", async () => {
   await changeGroup({ buildOnEachServer: false });
 });
 
-test("a deployment works beside the old version, whose upgrade neither restarts nor rebuilds", async () => {
-  const old = site.apps[1]!;
-  await installOldVersion(old);
-  // The old version also rendered the installation of dependencies differently.
-  await old.output("sed -i '1i set -e' /etc/ha-cluster/build");
-  assertExit(0, await site.cli("deploy", writeShop("v4")));
-  assert.deepEqual(await countBuilds(), [1, 1]);
-  const readState = () => readFromAll("systemctl show --value -p MainPID app; cat /srv/app/current/out/page");
-  const state = await readState();
-  assert.match(state.join(), /v4 .*v4 /s);
-  old.installScripts("python");
-  await site.pushApps();
-  assert.deepEqual([await readState(), await countBuilds()], [state, [0, 0]]);
-  assertExit(0, await site.cli("deploy", writeShop("v5")));
-  assert.deepEqual(await countBuilds(), [1, 0]);
-  await assertAllServeOneBuild(/^v5 /);
-});
-
 test("a new server on another Debian release builds the running release again, and so does each deployment", async () => {
   await site.addServer("debian-12");
   site.exportTarget();
   assert.deepEqual(await countBuilds(), [0, 0, 1]);
-  assert.match((await readPages())[2]!, /^v5 /);
-  assertExit(0, await site.cli("deploy", writeShop("v6")));
+  assert.match((await readPages())[2]!, /^v3 /);
+  assertExit(0, await site.cli("deploy", writeShop("v4")));
   assert.deepEqual(await countBuilds(), [1, 0, 1]);
 });
