@@ -120,8 +120,8 @@ test("the service's URL is requested on both families, and an unreachable floati
   await until(
     "the floating IP to be listed",
     async () => formatAlerts(await readAlerts(access)).replace(/^[^]*Not checked.*\n/, ""),
-    (text) =>
-      text === `  https://www.example.com/ at ${CLIENT_ADDRESS}:443\n  http://www.example.com/ at ${CLIENT_ADDRESS}:80`,
+    // Port 80 only redirects, so it has no URL.
+    (text) => text === `  https://www.example.com/ at ${CLIENT_ADDRESS}:443\n  ${CLIENT_ADDRESS}:80`,
     { seconds: 60, intervalMs: 1000 },
   );
 });
