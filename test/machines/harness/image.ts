@@ -46,6 +46,7 @@ export async function bareImage(): Promise<string> {
   const args = [
     HOST_RELEASE === "debian-12" ? "bookworm" : "trixie",
     "age",
+    "curl",
     "zstd",
     "apache2",
     "haproxy",
