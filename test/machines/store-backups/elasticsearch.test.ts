@@ -135,7 +135,7 @@ test("a backup has the vectors that 9 leaves out of _source, and a restore notic
 test("a restore brings back templates and pipelines, and leaves a live data stream unchanged", async () => {
   const definitions = {
     "_ingest/pipeline/tidy": { description: "Zoë", processors: [] },
-    "_template/legacy": { index_patterns: ["old-*"], settings: { number_of_shards: 2 } },
+    "_template/legacy": { index_patterns: ["old"], settings: { number_of_shards: 2 } },
     "_component_template/counted": { template: { mappings: { properties: { n: { type: "long" } } } } },
     "_index_template/events": { index_patterns: ["events"], composed_of: ["counted"], data_stream: {}, priority: 7 },
   };
