@@ -42,7 +42,7 @@ export const subcommand: Subcommand<StackSelection & ExportSelection> = {
       const outcome = file ? `${file} was not written` : "The output is incomplete";
       throw new Error(`The export stopped: ${errorMessage(cause)}. ${outcome}.`, { cause });
     }
-    if (file) console.error(`Wrote ${file} (${(statSync(file).size / 2 ** 20).toFixed(1)} MiB)`);
+    if (file) console.error(`Wrote ${file} (${Math.ceil(statSync(file).size / 1024).toLocaleString("en")} KiB)`);
     return 0;
   },
 };

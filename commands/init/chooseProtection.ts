@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { exec } from "../../clients/process/exec.ts";
+import { quoteIfNeeded } from "../../core/base/shell.ts";
 import { NONE } from "../../core/config/dataProtection.ts";
 import { keyPairFromSeed, SEED_BYTES } from "../../core/secrets/openssh.ts";
 import { UsageError } from "../subcommand.ts";
@@ -79,6 +80,7 @@ async function configureBackups(destination: string): Promise<Partial<Protection
     throw new UsageError(`the backup destination must be ${BACKUP_FORMS}, without a password`);
   const { username: user, hostname: host, pathname: path } = url;
   const port = Number(url.port || 22);
+  const account = quoteIfNeeded(user);
   const key = keyPairFromSeed("ed25519", randomBytes(SEED_BYTES.ed25519), randomBytes(4), "ha-cluster-backup");
   return {
     settings: {
@@ -86,6 +88,8 @@ async function configureBackups(destination: string): Promise<Partial<Protection
     },
     secrets: { ...secrets, "backup.privateKey": key.privateKey },
     steps: [
+      `# on ${host}, whose host key was copied from your known_hosts, create the account and the folder if they are missing:`,
+      `#   useradd -m -p '*' ${account} && install -d -o ${account} -m 0700 /home/${account}/.ssh ${quoteIfNeeded(path)}`,
       `# add this line to ~${user}/.ssh/authorized_keys on ${host}: restrict,command="internal-sftp" ${key.publicKey}`,
       keepPassword,
     ],

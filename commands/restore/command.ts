@@ -30,7 +30,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
   define: (command) =>
     addStackOptions(command)
       .description(
-        "Replace a database or store with a backup. If a physical backup has several databases, give --database, --all-databases or --as-copy. The current data is backed up first. Applications are locked out meanwhile, except when you restore the shared storage.",
+        "Replace a database or store with a backup. If a physical backup has several databases, give --database, --all-databases or --as-copy. Unless you give --as-copy, the current data is backed up first, and applications are locked out of a database or store meanwhile.",
       )
       .option("--from <id>", "the backup to restore, from `ha-cluster backup list`; it may be another cluster's")
       .option(
