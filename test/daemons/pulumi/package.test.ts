@@ -137,6 +137,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
       .getPublicSSH()
       .toString("base64");
     assert.ok(stdout.includes(`restrict,command="internal-sftp" ssh-ed25519 ${publicKey}`), stdout);
+    assert.match(stdout, /useradd .* acme && install -d -o acme .* \/srv\/backups$/m);
     assert.ok(
       !(stdout + readFileSync(join(cwd, "Pulumi.dev.yaml"), "utf8")).includes((await get("backup.password")).trim()),
     );
