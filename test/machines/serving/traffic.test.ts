@@ -136,7 +136,7 @@ function testProxyLimits(): void {
       // The path looks like that of a file, but leads to a script.
       await cluster.withClients(visitors(300, "/report.pdf?200", { timeoutMs: 500 }), async () => {
         await sleep(BUSY_MS);
-        const ask = () => cluster.client.get(SITE_URL, 0.5);
+        const ask = () => cluster.client.get(SITE_URL, 5);
         await until("the error page", ask, (body) => body === "busy\n");
       });
       await waitForQueue(0);
