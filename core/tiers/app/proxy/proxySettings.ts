@@ -42,6 +42,6 @@ export const NO_RESPONSE_HEADER = "X-No-Response";
 
 /**
  * A runtime's own web server answers a request that has this header with this status if it would have to run a script.
- * The proxy then queues the request.
+ * The proxy then queues the request. HAProxy retries on few statuses, and after 501 or 503 Apache closes the connection.
  */
-export const FILES_ONLY = { header: "X-Files-Only", status: 501 };
+export const FILES_ONLY = { header: "X-Files-Only", status: 504 };
