@@ -84,12 +84,12 @@ export class MemberProject {
 
   /** Runs an `ha-cluster` command that may fail. */
   tryCli(command: string, ...args: string[]): Promise<ExecResult> {
-    const selection = ["--stack", this.name, ...(command === "init" ? [] : ["--config-file", this.configFile])];
+    const file = ["init", "plan"].includes(command) ? [] : ["--config-file", this.configFile];
     const options = { ...COMMAND_OPTIONS, cwd: this.folder, env: this.stack.env };
     const program = this.isPackageInstalled
       ? join(this.folder, "node_modules/.bin/ha-cluster")
       : join(ROOT, "commands/bin.js");
-    return exec(program, [command, ...selection, ...args], options);
+    return exec(program, [command, "--stack", this.name, ...file, ...args], options);
   }
 
   /** If so, the folder is a Pulumi project with a program of its own. */
