@@ -131,6 +131,13 @@ function testFailures(unit: string): void {
 }
 
 function testProxyLimits(): void {
+  test("a script that looks like a file is sent back with the status on which the asking proxy retries", async () => {
+    assert.equal(await cluster.get("/report.pdf"), "page");
+    const ask = `curl -so /dev/null -w '%{http_code} ' -H "X-Files-Only: $value" $LISTEN_ADDRESS:$LISTEN_PORT/report.pdf`;
+    // The proxy of 0.3.0 sends 1.
+    assert.equal(await app.output(`. /etc/ha-cluster/app.env; for value in 1 504; do ${ask}; done`), "501 504");
+  });
+
   test("impatient clients fill the queue and get the service's 503 page, but leave the server up", () =>
     assertStaysUp(async () => {
       // The path looks like that of a file, but leads to a script.

@@ -117,8 +117,10 @@ end
 
 local function run_script(r)
   -- A request that looked like one for a file has skipped HAProxy's queue. Send it back, unless this is its error page.
-  if r.headers_in["${FILES_ONLY.header}"] == "seen" and (tonumber(r.subprocess_env["REDIRECT_STATUS"]) or 0) < 400 then
-    return ${FILES_ONLY.status}
+  local asked = (r.headers_in["${FILES_ONLY.header}"] or ""):match("^seen (%d+)$")
+  if asked and (tonumber(r.subprocess_env["REDIRECT_STATUS"]) or 0) < 400 then
+    -- During an upgrade, this file is read while the proxy of 0.3.0 still runs, which sends 1 and retries on 501.
+    return asked == "1" and 501 or ${FILES_ONLY.status}
   end
   r.handler = PHP_HANDLER
   return apache2.DECLINED
@@ -135,7 +137,8 @@ end
 
 function guard_scripts(r)
   -- MultiViews looks at its candidates before this point, and would skip a script that is sent back.
-  if r.is_initial_req and r.headers_in["${FILES_ONLY.header}"] then r.headers_in["${FILES_ONLY.header}"] = "seen" end
+  local asked = r.headers_in["${FILES_ONLY.header}"]
+  if r.is_initial_req and asked then r.headers_in["${FILES_ONLY.header}"] = "seen " .. asked end
   local path = r.filename or ""
   -- After a rewrite, the name starts with "redirect:", and the new request comes here again.
   local name = path:match("^/.*/([^/]*)$")

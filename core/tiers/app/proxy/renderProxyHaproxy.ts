@@ -223,7 +223,7 @@ function renderAppBackends(node: ProxySettings, { queue, server: serverTimeout }
   const files = renderSection(
     "backend files",
     `# The web server answers ${FILES_ONLY.status} if the path leads to a script. The retry then joins the queue.`,
-    `http-request set-header ${FILES_ONLY.header} 1`,
+    `http-request set-header ${FILES_ONLY.header} ${FILES_ONLY.status}`,
     "balance first",
     `retry-on conn-failure ${FILES_ONLY.status}`,
     "retries 1",
