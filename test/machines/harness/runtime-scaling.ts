@@ -29,8 +29,8 @@ const SCALING_CHECKS: Record<string, ScalingCheck> = {
     command: "sed -n 's/^pm.max_children = //p' $(ps -o args= -p $main | grep -o '/[^)]*')",
     sizes: [
       [8, "4G", "52"],
-      // The server's share of the database connections is 150.
-      [8, "16G", "143"],
+      // The server has 150 database connections, and with sessions in the database a process needs two.
+      [8, "16G", "65"],
     ],
   },
   java: {
