@@ -163,7 +163,7 @@ for (const strict of [false, true])
     for (const at of others) assert.match(assertDone(await cluster.push(at)).stdout, /configuration reapplied/);
   });
 
-const editToForceRestart = (text: string): string => text.replace("500ms", "400ms");
+const editToForceRestart = (text: string): string => text.replace("TimeoutStopSec=180", "TimeoutStopSec=120");
 
 test("a node refuses to stop or restart while a peer is down, and a push restarts that peer", async () => {
   const other = (writer + 1) % 3;
@@ -187,10 +187,17 @@ test("an invalid Patroni configuration and the files of a different engine are r
   assertRefused(pushed, /holds the data of a different database engine/);
 });
 
-test("a configuration change restarts the primary after a switchover, and no write is lost", async (t) => {
+test("a change to Patroni's configuration is applied without a restart", async () => {
+  const before = await pids();
+  assertDone(await cluster.push(writer, (text) => text.replace("500ms", "400ms")));
+  assert.equal(await cluster.sql(writer, "SHOW wal_retrieve_retry_interval"), "400ms");
+  assertDone(await cluster.push(writer));
+  assert.deepEqual(await pids(), before);
+});
+
+test("a change to Patroni's unit restarts the primary after a switchover, and no write is lost", async (t) => {
   const lost = await countLostWrites(t, "postgresql", cluster.runAsClient, async () => {
     assert.match(assertDone(await cluster.push(writer, editToForceRestart)).stdout, /is the writer now/);
-    assert.equal(await cluster.sql(writer, "SHOW wal_retrieve_retry_interval"), "400ms");
     assertDone(await cluster.push(writer));
   });
   assert.equal(lost, 0);
