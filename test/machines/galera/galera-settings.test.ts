@@ -210,3 +210,17 @@ test("a setting that needs a restart is rolled out without losing a write", asyn
   assert.equal(lost, 0);
   for (const index of ALL_NODES) assert.equal(await select(index, "@@innodb_ft_min_token_size"), "2");
 });
+
+test("a restart succeeds even if MariaDB never finishes its shutdown", async (t) => {
+  const server = cluster.servers[2]!;
+  // The real deadlock is rare, so send a signal that MariaDB ignores.
+  await server.output(`mkdir -p /run/systemd/system/mariadb.service.d
+printf '[Service]\\nKillSignal=SIGWINCH\\n' >/run/systemd/system/mariadb.service.d/hangs.conf
+systemctl daemon-reload`);
+  const lost = await countLostWrites(t, "galera", cluster.runAsClient, async () => {
+    assertDone(await push(2, { innodb_ft_min_token_size: 4 }));
+  });
+  assert.equal(lost, 0);
+  assert.equal(await select(2, "@@innodb_ft_min_token_size"), "4");
+  assert.equal(await server.output("systemctl is-active mariadb; pgrep -cx mariadbd"), "active\n1");
+});

@@ -316,6 +316,9 @@ ExecStopPost=+rm -f /run/ha-cluster-founds
 EnvironmentFile=-/run/ha-cluster-donors
 # After a power failure of the whole cluster, each node waits for all others.
 TimeoutStartSec=infinity
+# MariaDB can deadlock after it has left the cluster. It extends this timeout while InnoDB is still writing.
+TimeoutStopSec=90
+SendSIGKILL=yes
 ${TMPDIR_ON_DISK}`;
 }
 
