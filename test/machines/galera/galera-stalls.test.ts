@@ -124,7 +124,9 @@ test("the schema changes of docs/databases.md let writes to other tables go on",
     const isAltering = async () =>
       Boolean(await sql(at, "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'ALTER%'"));
     await until("the ALTER TABLE to start", isAltering, Boolean);
-    await sqlAsClient("INSERT INTO visits () VALUES ();".repeat(50));
+    const write = () => sqlAsClient("INSERT INTO visits () VALUES ();".repeat(50));
+    // A change of writer closes the connections to the old one.
+    await (at === writer ? write().catch(write) : write());
     assert.ok(await isAltering());
     await altering;
   }
