@@ -238,9 +238,12 @@ export function releaseSuite(parallel: number): Suite {
       minutes: 8,
     },
   );
+  // Even an idle PostgreSQL cluster can take half a core, so several at a time starve each other.
+  const postgresql = others.filter(({ name }) => parallel > 1 && name.includes("postgresql"));
+  const rest = others.filter((part) => !postgresql.includes(part));
   return [
     [{ parts: areaParts(JOURNEYS).map((part) => ({ ...part, isJourneyStep: true })) }],
-    [{ parts: others.filter(usesCloud) }, machineQueue(others, parallel)],
+    [{ parts: others.filter(usesCloud) }, { parts: postgresql }, machineQueue(rest, Math.max(1, parallel - 1))],
   ];
 }
 
