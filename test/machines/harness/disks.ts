@@ -24,15 +24,20 @@ strace -qq -f -y -e trace=fsync,fdatasync -o /run/flushes -p "$(cat /run/traced)
 /**
  * Asserts that every commit is flushed to disk. It counts system calls, because test machines keep their page cache
  * through a simulated power loss.
+ * @param standbys machines of which any one may confirm a commit
  * @param commit runs {@link COMMITS} commits, with either the deployed settings or one that is known to flush less
  */
 export async function assertFlushed(
   t: TestContext,
-  { machines, user, log }: { machines: Machine[]; user: string; log: string },
+  { machines, standbys = [], user, log }: { machines: Machine[]; standbys?: Machine[]; user: string; log: string },
   commit: (useUnsafeSetting: boolean) => Promise<unknown>,
 ): Promise<void> {
-  const safeFlushes = await countFlushes(machines, user, log, () => commit(false));
-  const unsafeFlushes = await countFlushes(machines, user, log, () => commit(true));
+  const count = async (useUnsafeSetting: boolean): Promise<number[]> => {
+    const flushes = await countFlushes([...machines, ...standbys], user, log, () => commit(useUnsafeSetting));
+    const onStandbys = flushes.splice(machines.length).reduce((sum, each) => sum + each, 0);
+    return standbys.length > 0 ? [...flushes, onStandbys] : flushes;
+  };
+  const [safeFlushes, unsafeFlushes] = [await count(false), await count(true)];
   t.diagnostic(
     `${COMMITS} commits: ${safeFlushes.join(" and ")} flushes; with the bad setting ${unsafeFlushes.join(" and ")}`,
   );

@@ -93,15 +93,14 @@ losesNothing({
   },
 });
 
-test("the writer and its synchronous standby flush each commit to disk", async (t) => {
-  const machines = [await cluster.waitForWriter(), await cluster.findSynchronousStandby()].map(
-    (at) => cluster.servers[at]!,
-  );
+test("the writer and a standby flush each commit to disk", async (t) => {
+  const writer = await cluster.waitForWriter();
+  const [machines, standbys] = [[cluster.servers[writer]!], cluster.servers.toSpliced(writer, 1)];
   await cluster.query("CREATE TABLE flushed (i int)");
   const commit = (setting: string): Promise<string> =>
     cluster.runAsClient(`{ printf '%s\\n' 'SET synchronous_commit = ${setting};' '\\timing'; yes 'INSERT INTO flushed VALUES (1);' | head -n ${COMMITS}; } |
 PGPASSWORD=$DATABASE_PASSWORD psql -Xqw -h $DATABASE_HOST -U $DATABASE_USER app | sort -nk 2 | sed -n '${COMMITS / 2}s/Time: //p'`);
-  await assertFlushed(t, { machines, user: "postgres", log: "pg_wal" }, (careless) =>
+  await assertFlushed(t, { machines, standbys, user: "postgres", log: "pg_wal" }, (careless) =>
     commit(careless ? "off" : "DEFAULT"),
   );
   t.diagnostic(
