@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../clients/process/poll.ts";
 import { listInternalServers, type PlannedServer } from "../../../core/plan/plan.ts";
+import { renderDatabaseCertificates } from "../../../core/tiers/database/render/tls.ts";
 import { bundleFiles } from "../../../core/push/render/bundle.ts";
 import { renderServerFiles } from "../../../core/push/render/serverFiles.ts";
 import { renderServerSecrets } from "../../../core/push/render/secrets.ts";
@@ -79,6 +80,10 @@ export function registerGroupDatabaseTests(engine: string): void {
   async function acceptPasswords(...versions: number[]): Promise<void> {
     const variables = renderAcceptedDatabasePasswords(databases.cluster.plan.database!, derive(), versions);
     assertDone(await databases.cluster.runOnDemandScript(1, "passwords.sh", variables));
+    // The certificates between the servers are rotated with the password.
+    const certificates = renderDatabaseCertificates(databases.cluster.plan.database!, derive(), versions);
+    for (const server of databases.cluster.servers)
+      assertDone(await server.run(`/opt/ha-cluster/${engine}-certificates.sh`, `${certificates}end\n`));
   }
 
   const lockFormerAccounts = () =>
