@@ -13,7 +13,7 @@ import { ACCESS_FIXTURES } from "./fixtures.ts";
 import { OperatorSite } from "./operatorSite.ts";
 
 const [EXPORT, IMPORT, SQL] = ["export", "import --replace --yes", "sql"].map(
-  (words) => `ha-cluster ${words} --stack dev`,
+  (words) => `ha-cluster ${words} --stack dev --config-file "$PWD/../Pulumi.dev.yaml"`,
 ) as [string, string, string];
 
 /** Runs the real `export` and `sql` against three nodes. The stack has no backups until the last tests. */

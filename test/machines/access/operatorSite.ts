@@ -47,6 +47,14 @@ export class OperatorSite extends ImportSite {
     this.environment = await buildPulumiEnvironment({ state: `${folder}/state`, passphrase: "of the tests" });
     this.environment["PATH"] = `${folder}/bin:${this.environment["PATH"]!}`;
     await this.runPulumi(["stack", "init", "dev"]);
+    // `import` requires a decision on both.
+    await this.runPulumi([
+      "config",
+      "set-all",
+      "--path",
+      "--plaintext=backup=none",
+      "--plaintext=monitoring.alerts=none",
+    ]);
     await this.saveState();
   }
 
