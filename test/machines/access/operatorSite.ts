@@ -47,14 +47,9 @@ export class OperatorSite extends ImportSite {
     this.environment = await buildPulumiEnvironment({ state: `${folder}/state`, passphrase: "of the tests" });
     this.environment["PATH"] = `${folder}/bin:${this.environment["PATH"]!}`;
     await this.runPulumi(["stack", "init", "dev"]);
-    // `import` requires a decision on both.
-    await this.runPulumi([
-      "config",
-      "set-all",
-      "--path",
-      "--plaintext=backup=none",
-      "--plaintext=monitoring.alerts=none",
-    ]);
+    // `import` reads the stack file, and requires a decision on backups and alerts.
+    const keys = ["datacenters.dc1.availabilityZone=dc1", "backup=none", "monitoring.alerts=none"];
+    await this.runPulumi(["config", "set-all", "--path", ...keys.map((key) => `--plaintext=${key}`)]);
     await this.saveState();
   }
 
