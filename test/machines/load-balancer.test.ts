@@ -190,7 +190,7 @@ test("the VIPs do not fail back to the load balancer with the higher priority", 
   assert.deepEqual(await listHeldVips(lb2), VIPS);
 });
 
-test("a push is rolled back if HAProxy cannot bind a port", async () => {
+test("a push is rolled back if HAProxy cannot bind a port, even if its time limit ends during the rollback", async () => {
   await lb1.output("systemd-run -q --unit=squatter python3 -m http.server -b 203.0.113.33 8080");
   await until(
     "another process to occupy port 8080",
@@ -205,7 +205,9 @@ test("a push is rolled back if HAProxy cannot bind a port", async () => {
     "    bind 203.0.113.48:80 transparent\n",
     "    bind 203.0.113.48:80 transparent\n    bind 203.0.113.33:8080\n",
   ).replaceAll("first", "never");
-  const result = await lb1.push("load-balancer", "files", bad);
+  const isInstalled = "grep -qs never /etc/haproxy/haproxy.cfg";
+  const timeLimit = `until ${isInstalled}; do :; done; while ${isInstalled}; do :; done; pkill -TERM -f 'bin/[s]h /opt/ha-cluster/push.sh'`;
+  const [result] = await Promise.all([lb1.push("load-balancer", "files", bad), lb1.output(timeLimit)]);
   assertRefused(result, /cannot bind socket \(Address already in use\) for \[203\.0\.113\.33:8080\]/);
   assert.match(result.stderr, /previous files were restored and applied/);
   assert.equal(await lb1.output("grep -c never /etc/haproxy/haproxy.cfg || :"), "0");

@@ -86,6 +86,7 @@ record_pre_push_config_dirs() {
 
 # roll_back_push: restores and applies the previous files after a failed change. Saves the new files for debugging.
 roll_back_push() {
+    trap '' INT TERM # a push that fails just before its time limit must still finish its rollback
     CHANGE_IN_PROGRESS=
     LEFT_UNHEALTHY=yes
     log_push_error "$ROLE $BUNDLE: failed after $(seconds_since "$RUN_START_TIME") s:"

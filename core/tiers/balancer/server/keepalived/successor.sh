@@ -59,7 +59,7 @@ successor_end_vip_grace_period() {
     [ -n "$VIP_GRACE_TIMER_PID" ] || return 0
     holds_any_vip || wait_for 10 does_successor_hold_all_vips || :
     successor_remove_vip_grace_routes
-    kill -s TERM -- "-$VIP_GRACE_TIMER_PID" 2>/dev/null || :
+    kill -s KILL -- "-$VIP_GRACE_TIMER_PID" 2>/dev/null || : # a timer that a rollback started ignores SIGTERM
     VIP_GRACE_TIMER_PID=
 }
 
