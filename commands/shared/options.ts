@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { Stack } from "../../clients/pulumi/stack.ts";
 
@@ -7,10 +8,11 @@ export interface StackSelection {
   configFile?: string;
 }
 
+/** The file's path becomes absolute, because Pulumi runs in the project folder, which need not be the current one. */
 export function addStackOptions(command: Command): Command {
   return command
     .addOption(stackOption("the Pulumi stack (default: the selected stack)"))
-    .option("--config-file <file>", "the stack file (default: Pulumi.<stack>.yaml)");
+    .option("--config-file <file>", "the stack file (default: Pulumi.<stack>.yaml)", (file) => resolve(file));
 }
 
 export function openSelectedStack({ stack: name, configFile }: StackSelection): Promise<Stack> {
