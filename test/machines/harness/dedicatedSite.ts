@@ -207,6 +207,6 @@ function urlOf(family: keyof typeof VIP, path: string): string {
 
 async function assertSuccess(running: Promise<ShellResult>): Promise<ShellResult> {
   const result = await running;
-  assert.equal(result.code, 0, result.text.slice(-5000));
+  assert.equal(result.code, 0, result.stderr.slice(-3000) + result.stdout.slice(-5000));
   return result;
 }

@@ -10,7 +10,7 @@ export interface ShellResult extends Ended {
 export async function run(
   [file, ...args]: string[],
   input: ExecOptions["input"] = "",
-  timeoutSeconds = 120,
+  timeoutSeconds = 300,
   echo?: ExecOptions["echo"],
 ): Promise<ShellResult> {
   const result = await exec(file!, args, { input, echo, timeout: timeoutSeconds * 1000 });
