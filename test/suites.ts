@@ -238,12 +238,13 @@ export function releaseSuite(parallel: number): Suite {
       minutes: 8,
     },
   );
-  // Even an idle PostgreSQL cluster can take half a core, so several at a time starve each other.
-  const postgresql = others.filter(({ name }) => parallel > 1 && name.includes("postgresql"));
-  const rest = others.filter((part) => !postgresql.includes(part));
+  // Even an idle whole cluster or PostgreSQL cluster can take half a core, so several at a time starve each other.
+  const isHeavy = (part: SuitePart): boolean => /^compact:|dedicated\/cluster|postgresql/.test(part.name);
+  const heavy = new Set([...others.filter(usesCloud), ...others.filter((part) => parallel === 1 || isHeavy(part))]);
+  const rest = others.filter((part) => !heavy.has(part));
   return [
     [{ parts: areaParts(JOURNEYS).map((part) => ({ ...part, isJourneyStep: true })) }],
-    [{ parts: others.filter(usesCloud) }, { parts: postgresql }, machineQueue(rest, Math.max(1, parallel - 1))],
+    [{ parts: [...heavy] }, machineQueue(rest, parallel - 1)],
   ];
 }
 

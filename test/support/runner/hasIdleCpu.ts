@@ -12,5 +12,5 @@ export async function hasIdleCpu(): Promise<boolean> {
   const before = sumTimes();
   await sleep(15_000);
   const after = sumTimes();
-  return (after.idle - before.idle) / (after.total - before.total) > 0.15;
+  return (after.idle - before.idle) / (after.total - before.total) > 0.25;
 }

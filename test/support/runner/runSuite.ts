@@ -6,8 +6,8 @@ export interface PartQueue {
   parts: SuitePart[];
   concurrency?: number;
   /**
-   * Whether a third part and further ones start only while the CPU has idle time. Clusters that wait for the CPU keep
-   * polling, so too many of them finish later than a few would, and time out.
+   * Whether a part starts beside others only while the CPU has idle time. Clusters that wait for the CPU keep polling,
+   * so too many of them finish later than a few would, and time out.
    */
   waitsForIdleCpu?: boolean;
   /** Whether the following stages may start while this queue is still running. */
@@ -76,7 +76,9 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     return runPart(part, echo);
   };
 
+  let runningCount = 0;
   const run = async (part: SuitePart, isAlone: boolean): Promise<void> => {
+    runningCount++;
     const start = Date.now();
     const digest = saved.inputs.computeDigest(part);
     let output = "";
@@ -94,6 +96,7 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     const result = { name: part.name, ...outcome, seconds, finishedAt: new Date().toISOString(), digest };
     results.set(part.name, result);
     saved.write(result, output);
+    runningCount--;
   };
 
   let hasStarted = false;
@@ -107,10 +110,13 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
 
   /** The workers take turns, so that each one's measurement includes the part that the previous one started. */
   let turn = Promise.resolve();
-  const waitForIdleCpu = ({ parts }: PartQueue): Promise<void> =>
-    (turn = turn.then(async () => {
-      while (parts.length > 0) if (await hasIdleCpu()) return;
-    }));
+  const waitForTurn = async ({ parts }: PartQueue): Promise<() => void> => {
+    const [previous, { promise, resolve }] = [turn, Promise.withResolvers<void>()];
+    turn = promise;
+    await previous;
+    while (parts.length > 0 && runningCount > 0) if (await hasIdleCpu()) break;
+    return resolve;
+  };
 
   const background: Promise<void>[] = [];
   const remaining = filterSuite(suite, ({ name }) => !results.has(name));
@@ -123,11 +129,11 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
     if (typeof lab === "object" && !listParts([stage]).some(usesCluster)) await emptyLab();
     const workers = stage.flatMap((queue) => queue.parts.slice(0, queue.concurrency ?? 1).map(() => queue));
     const foreground = workers.filter(({ isBackground }) => !isBackground);
-    const runQueue = async (queue: PartQueue, worker: number, all: PartQueue[]): Promise<void> => {
-      const isExtra = queue.waitsForIdleCpu && worker >= all.indexOf(queue) + 2;
+    const runQueue = async (queue: PartQueue): Promise<void> => {
       for (;;) {
-        if (isExtra) await waitForIdleCpu(queue);
+        const endTurn = queue.waitsForIdleCpu ? await waitForTurn(queue) : undefined;
         const part = takeNextPart(queue);
+        endTurn?.();
         if (!part) return;
         await run(part, !queue.isBackground && foreground.length === 1);
       }

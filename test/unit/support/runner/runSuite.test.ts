@@ -55,18 +55,18 @@ test("a resumed run repeats only the parts that failed or never ran, and reports
   assert.deepEqual(await run(fixed), ["a b c", [0, 0, 0]]);
 });
 
-test("a third part starts beside two others only if the CPU has idle time", async (t) => {
+test("a part starts beside another one only if the CPU has idle time", async (t) => {
   const { part, runStages, log } = setUp(t);
-  const waitForThird = (seconds: number): SuitePart["command"] => {
+  const waitForOther = (seconds: number): SuitePart["command"] => {
     return ["timeout", `${seconds}`, "sh", "-c", `until grep -q c '${log}'; do sleep 0.05; done`];
   };
   for (const [isIdle, seconds] of [
     [true, 60],
     [false, 0.5],
   ] as const) {
-    const parts = [...["a", "b"].map((name) => part(name, 0, { command: waitForThird(seconds) })), part("c", 0)];
+    const parts = [part("a", 0, { command: waitForOther(seconds) }), part("c", 0)];
     const options = { isResumed: false, hasIdleCpu: () => sleep(10, isIdle) };
-    const [, failures] = await runStages([[{ parts, concurrency: 3, waitsForIdleCpu: true }]], options);
+    const [, failures] = await runStages([[{ parts, concurrency: 2, waitsForIdleCpu: true }]], options);
     assert.equal((failures as number[]).includes(1), !isIdle);
   }
 });
