@@ -60,7 +60,7 @@ print_sections() {
     echo @reserve
     grep -s . /run/ha-cluster-reserve/problem || :
     echo @backup
-    [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble the status command "backup.sh look" failed or timed out'
+    [ ! -e /etc/ha-cluster/backup ] || timeout 45 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble the status command "backup.sh look" failed or timed out'
     echo @end
 }
 
