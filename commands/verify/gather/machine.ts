@@ -22,7 +22,7 @@ import { readSshTimeout } from "../../../clients/ssh/sshTimeout.ts";
  * The time limit for inspecting one server. It must exceed the sum of the timeouts in the inspection script, or a slow
  * database or backup repository is reported as an unreachable server. SSH keepalives detect a dead server sooner.
  */
-const INSPECTION_TIMEOUT_SECONDS = 90;
+const INSPECTION_TIMEOUT_SECONDS = 120;
 
 /** The time limit for storage servers and their clients, whose inspection may wait for Pacemaker or NFS. */
 const STORAGE_INSPECTION_TIMEOUT_SECONDS = 240;
