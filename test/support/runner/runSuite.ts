@@ -111,7 +111,8 @@ export async function runSuite(suite: Suite, options: SuiteRunOptions): Promise<
   /** The workers take turns, so that each one's measurement includes the part that the previous one started. */
   let turn = Promise.resolve();
   const waitForTurn = async ({ parts }: PartQueue): Promise<() => void> => {
-    const [previous, { promise, resolve }] = [turn, Promise.withResolvers<void>()];
+    const previous = turn;
+    const { promise, resolve }: PromiseWithResolvers<void> = Promise.withResolvers();
     turn = promise;
     await previous;
     while (parts.length > 0 && runningCount > 0) if (await hasIdleCpu()) break;
