@@ -42,8 +42,8 @@ async function assertVerified(): Promise<void> {
   );
 }
 
-async function withoutFailedRequests(t: TestContext, change: () => Promise<unknown>, rate?: number): Promise<void> {
-  const traffic = site.startTraffic(rate);
+async function withoutFailedRequests(t: TestContext, change: () => Promise<unknown>): Promise<void> {
+  const traffic = site.startTraffic();
   await change().finally(() => traffic.stop());
   assert.ok(traffic.attempts.length > 10);
   assert.deepEqual(groupFailures(traffic.attempts), []);
@@ -212,8 +212,7 @@ test("the writer's host is lost with no acknowledged write, and rejoins after a 
 
 test("`replace` recreates one guest", async (t) => {
   await inGuest("app-dc2-1", "touch /var/tmp/old");
-  // Inspecting 15 servers on two cores leaves the application guests, which have the lowest weight, time for few requests.
-  await withoutFailedRequests(t, () => site.cli("replace", "app-dc2-1", "--yes"), 2);
+  await withoutFailedRequests(t, () => site.cli("replace", "app-dc2-1", "--yes"));
   await inGuest("app-dc2-1", "test ! -e /var/tmp/old; systemctl is-active app");
 });
 

@@ -145,8 +145,8 @@ export class DedicatedSite {
     return Number((await run(this.fromOutside("curl", ...options, urlOf(family, path)).flat())).stdout);
   }
 
-  startTraffic(perSecond = 10): Traffic {
-    return Traffic.start([{ url: urlOf("ipv4", "/") }], { perSecond, timeout: 10_000, via: this.fromOutside });
+  startTraffic(): Traffic {
+    return Traffic.start([{ url: urlOf("ipv4", "/") }], { perSecond: 10, timeout: 10_000, via: this.fromOutside });
   }
 
   close(): void {
